@@ -9,6 +9,7 @@ import { NODE_ACTIONS } from './steps/nodes.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
 import { RESCUE_ACTIONS } from './steps/rescues.ts';
 import { SETTING_ACTIONS } from './steps/settings.ts';
+import { SHUTDOWN_ACTIONS } from './steps/shutdown.ts';
 import { WORKLOAD_ACTIONS } from './steps/workload.ts';
 
 /** Any history may have these. */
@@ -24,7 +25,7 @@ const COMMON_ACTIONS = {
   ...RESCUE_ACTIONS,
 };
 
-export const ACTIONS = { ...COMMON_ACTIONS, ...LASTING_ACTIONS };
+export const ACTIONS = { ...COMMON_ACTIONS, ...LASTING_ACTIONS, ...SHUTDOWN_ACTIONS };
 
 /** `advice`: the person follows one piece of it, while the outages last. */
 export type Kind = keyof typeof ACTIONS | 'advice';
@@ -95,7 +96,7 @@ const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
   people: { chance: 0.4, kinds: kindsOf({ ...SETTING_ACTIONS, ...DECISION_ACTIONS }) },
 };
 
-/** What takes a person. Each has its own random numbers, so that a new one leaves the other histories as they are. */
+/** Later additions, most of which take a person. Each has its own random numbers, so that a new one leaves the other histories as they are. */
 interface Complication extends Pick<Ingredient, 'chance' | 'suits' | 'setup'> {
   /** They stay together, and often come first. */
   readonly steps?: (random: Random) => Kind[];
@@ -130,6 +131,18 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     suits: (setup) => setup.isProtected && !setup.pageserver && !setup.storageController,
     setup: () => ({ startsOver: true }),
   },
+  // Users of earlier releases have `Ignore`.
+  admission: {
+    chance: 1,
+    suits: ({ isProtected }) => isProtected,
+    setup: (random) => ({
+      failurePolicy: random.pick(['Fail', 'Fail', 'Ignore']),
+      restartPods: random.chance(0.8),
+      hasPolicies: random.chance(0.35),
+    }),
+  },
+  coldStart: { chance: 0.15, steps: () => ['coldStart'] },
+  wipeUnderPod: { chance: 0.03, suits: ({ isProtected }) => isProtected, steps: () => ['wipeUnderPod'] },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

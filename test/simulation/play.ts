@@ -1,5 +1,5 @@
 import { checkAgreement } from './checks/agreement.ts';
-import { type Assumption, brokenAssumption } from './checks/findings.ts';
+import type { Assumption } from './checks/findings.ts';
 import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
@@ -34,6 +34,8 @@ const RESTORE_ROUND_S = 190;
 const REPAIR_PAUSE_S = 300;
 /** For so long after its start a safekeeper gets no migration. The next round then begins it. */
 const NEW_MEMBER_S = 30;
+/** Until the operator has restarted every pod to give it `restore`. */
+const ADOPTION_S = 120;
 const PAUSE_MAX_S = 45;
 /** Until a dead node is NotReady, and the delay for its volume has passed. */
 const NEW_VOLUME_S = 100;
@@ -76,6 +78,8 @@ class Game {
     const { findings } = referee;
     await world.time.run(async () => {
       if (!world.setup.installedLate) world.operator.start();
+      if (world.setup.restartPods && !world.setup.installedLate)
+        await world.within(ADOPTION_S, () => referee.isGuarded);
       await world.pass(10);
       world.backUp();
       await world.pass(SCAN_S - 5);
@@ -196,7 +200,10 @@ class Game {
       const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));
       const rescues = world.neon.liveTimelines.map((each) => rescueOf(world, each));
       const isRescuing = rescues.some((each) => isUnderWay(each) && each?.problem === undefined);
-      return this.hasFailed || (!isForcing && !isRescuing && referee.unfinishedWork().every(brokenAssumption));
+      return (
+        this.hasFailed ||
+        (!isForcing && !isRescuing && referee.unfinishedWork().every((each) => referee.findings.excuseFor(each)))
+      );
     });
     if (this.hasFailed) return;
     referee.findings.add(referee.unfinishedWork());

@@ -1,6 +1,6 @@
 import type { Setup } from './setup.ts';
 
-/** Whether the world is set up as the manual recommends. */
-export function isRecommended(setup: Setup): boolean {
-  return setup.isProtected && setup.volume === 'Claim';
+/** What the README installs: the settings that `check` prints, on persistent volumes, before anything has gone wrong. */
+export function isRecommended({ isProtected, failurePolicy, restartPods, volume, installedLate }: Setup): boolean {
+  return isProtected && failurePolicy === 'Fail' && restartPods && volume === 'Claim' && !installedLate;
 }

@@ -20,6 +20,11 @@ export interface Setup extends NeonOptions {
   readonly installedLate: boolean;
   /** With `spec.protection`; needs pods. */
   readonly isProtected: boolean;
+  readonly failurePolicy: 'Fail' | 'Ignore';
+  /** With `restartPods`. The first step waits until all pods have `restore`. */
+  readonly restartPods: boolean;
+  /** The API server has MutatingAdmissionPolicy. */
+  readonly hasPolicies: boolean;
   /** With `spec.pageservers`. Computes then keep their WAL, and start on old disks too, as Postgres does. */
   readonly pageserver: boolean;
   readonly remoteWal: boolean;
@@ -58,6 +63,9 @@ export const PLAIN_SETUP: Setup = {
   fencing: 'Always',
   installedLate: false,
   isProtected: false,
+  failurePolicy: 'Fail',
+  restartPods: false,
+  hasPolicies: false,
   pageserver: false,
   remoteWal: false,
   autoRescue: false,

@@ -64,10 +64,13 @@ export class World {
     for (let count = 0; count < setup.safekeepers; count++) this.restart(this.neon.addSafekeeper());
     for (let count = 0; count < setup.timelines; count++) this.neon.createTimeline(this.placement(count));
     for (const timeline of this.neon.timelines.slice(0, setup.busy)) this.neon.startCompute(timeline);
+    const { failurePolicy, restartPods } = setup;
     this.resources = new Resources(this.kubernetes, {
       ...this.source(),
       ...(setup.storageController && { storageController: { url: STORAGE_CONTROLLER_URL } }),
-      ...(setup.isProtected && { protection: { injectRestore: true, guardRollouts: true } }),
+      ...(setup.isProtected && {
+        protection: { injectRestore: true, guardRollouts: true, failurePolicy, ...(restartPods && { restartPods }) },
+      }),
       ...(setup.pageserver && { pageservers: { urls: [PAGESERVER_URL], autoRescue: setup.autoRescue } }),
       inventory: { timelines: setup.inventory },
       recovery: { unknownTimeout: '60s', witnesses: setup.witnesses, fencing: setup.fencing },
@@ -143,6 +146,7 @@ export class World {
     this.deletePod(safekeeper);
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = this.protection && this.setup.volume !== 'Claim' ? new Map() : disk;
+    if (!this.nodes && this.protection?.createsPod(safekeeper) === false) return;
     if (this.setup.source === 'Pods')
       safekeeper.podUrl = this.pods.create(
         safekeeper.id,
@@ -164,6 +168,15 @@ export class World {
     safekeeper.stop();
     safekeeper.start(this.time.wallMs);
     this.pods.countRestart(safekeeper.id);
+  }
+
+  wipeUnderPod(safekeeper: Safekeeper): void {
+    const disk: Disk = new Map();
+    this.neon.emit('wipeUnderPod');
+    safekeeper.stop();
+    this.nodes?.overwriteVolume(safekeeper, disk);
+    safekeeper.disk = disk;
+    this.restartContainer(safekeeper);
   }
 
   wipe(safekeeper: Safekeeper): void {

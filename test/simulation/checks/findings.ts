@@ -22,24 +22,26 @@ export interface Finding {
   readonly assuming?: Premises;
 }
 
-export function brokenAssumption({ assuming = {} }: Finding): Assumption | undefined {
-  return ASSUMPTIONS.find((name) => assuming[name] === false);
-}
-
 /** What the checks have found in one history. */
 export class Findings {
   /** The first detail of each kind. */
   readonly failures = new Map<string, string>();
   readonly excuses = new Set<Assumption>();
+  /** Assumptions that the set-up itself has to keep true. */
+  readonly barred = new Set<Assumption>();
   private readonly trace: ((line: string) => void) | undefined;
 
   constructor(trace: ((line: string) => void) | undefined) {
     this.trace = trace;
   }
 
+  excuseFor({ assuming = {} }: Finding): Assumption | undefined {
+    return ASSUMPTIONS.find((name) => assuming[name] === false && !this.barred.has(name));
+  }
+
   add(findings: Iterable<Finding>): void {
     for (const finding of findings) {
-      const excuse = brokenAssumption(finding);
+      const excuse = this.excuseFor(finding);
       if (excuse !== undefined) this.excuses.add(excuse);
       else if (!this.failures.has(finding.kind)) {
         this.failures.set(finding.kind, finding.detail);

@@ -1,8 +1,10 @@
+import { isRecommended } from '../recommended.ts';
 import type { World } from '../world.ts';
 import { AdviceChecks } from './advice.ts';
 import { type Finding, Findings } from './findings.ts';
 import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge, SCAN_S } from './knowledge.ts';
+import { LastCopies } from './last-copy.ts';
 import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
@@ -10,6 +12,8 @@ import { Safety } from './safety.ts';
 import { hasDiskFromBeforeSeeds, hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
 
 const INTERVAL_MS = 2_000;
+/** From the return of the operator until the pods that have waited for it are created. */
+const FOLLOW_S = 30;
 
 /** Watches a world from its beginning, and runs every check when it is due. */
 export class Referee {
@@ -21,6 +25,7 @@ export class Referee {
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
   private readonly reports: Reports;
+  private wasWipedUnderPod = false;
   private rescueChecks: RescueChecks | undefined;
 
   constructor(world: World) {
@@ -39,6 +44,11 @@ export class Referee {
   /** Whether the operator has had the time to reconnect. */
   get isWatching(): boolean {
     return this.knowledge.isWatching;
+  }
+
+  /** Whether the recommended set-up is in force, in which no safekeeper starts without `restore`. */
+  get isGuarded(): boolean {
+    return this.findings.barred.has('No vote without history');
   }
 
   unfinishedWork(): Finding[] {
@@ -85,6 +95,7 @@ export class Referee {
 
   private check(): void {
     this.knowledge.update();
+    this.checkStarts();
     this.safety.update();
     this.advice.check();
     this.findings.add(this.rescues?.check() ?? []);
@@ -98,9 +109,28 @@ export class Referee {
     this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
   }
 
+  private checkStarts(): void {
+    const { protection, setup, neon } = this.world;
+    if (protection === undefined) return;
+    const isClean = () => !this.wasWipedUnderPod && neon.timelines.every(({ hasEverForked }) => !hasEverForked);
+    if (isRecommended(setup) && !this.isGuarded && isClean() && protection.guardsAllStarts)
+      this.findings.barred.add('No vote without history');
+    const { refused, stopped } = protection.controller;
+    const waits =
+      protection.isWebhookUp && [...refused].some((each) => !stopped.has(each)) && !this.world.nodes?.down.length;
+    if (this.knowledge.watched('a refused pod waits', waits) > FOLLOW_S)
+      this.findings.add([{ kind: 'a pod does not follow the operator', detail: this.world.resources.describe() }]);
+  }
+
   private subscribe(): void {
     const { findings, safety, reports, counts } = this;
     const { neon, network, kubernetes } = this.world;
+    const lastCopies = new LastCopies(this.world);
+    neon.on('truncation', (...where) => findings.add(lastCopies.ofTruncation(...where)));
+    neon.on('wipeUnderPod', () => {
+      this.wasWipedUnderPod = true;
+      findings.barred.clear();
+    });
     neon.on('pod', () => this.noteDisturbance());
     neon.on('fault', () => this.rescues?.noteFault());
     neon.on('disruption', (safekeeper) =>

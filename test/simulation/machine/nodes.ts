@@ -331,12 +331,10 @@ export class Nodes {
 
   /** The StatefulSet, with the webhook's failure policy. */
   private createPod(safekeeper: Safekeeper): void {
-    const { kubernetes, protection, operator } = this.world;
+    const { kubernetes, protection } = this.world;
     if (this.claimOf(safekeeper) === undefined && this.createsClaims) this.createClaim(safekeeper);
     if (this.podOf(safekeeper) !== undefined || this.waitsForEarlierPod(safekeeper)) return;
-    const isClosed = protection!.needsWebhook('inject', nameOf(safekeeper));
-    const isRefused = isClosed && (!operator.isRunning || protection!.obstacles.blocksWebhook);
-    if (isRefused) return;
+    if (!protection!.createsPod(safekeeper)) return;
     if (protection!.obstacles.exceedsQuota) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;
     this.evicted.delete(safekeeper);

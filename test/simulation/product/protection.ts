@@ -10,12 +10,15 @@ import { findRestore, flagValue } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
 import { reviewEviction } from '../../../src/protection/review-eviction.ts';
 import { admit, ECHO, withNewestFacts } from '../../../src/protection/webhook/admit.ts';
+import { HAS_RESTORE } from '../../../src/protection/webhook/cel.ts';
 import type { Route } from '../../../src/protection/webhook/registration.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
 import { json, type Reply, type Request, type Response } from '../machine/network.ts';
 import { allowsEviction, CONTAINER, POD_LABELS } from '../machine/pods.ts';
+import { StatefulSetController } from '../machine/stateful-set.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
+import { applyPolicy, POLICIES, POLICY_API } from './admission-policy.ts';
 import { WEBHOOK } from './operator.ts';
 import type { RestoreFlags } from './restore.ts';
 
@@ -24,22 +27,46 @@ const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
 export const OVER_QUOTA =
   'pods "safekeeper" is forbidden: exceeded quota: team, requested: pods=1, used: pods=9, limited: pods=5';
 
+const isAboutRestore = (condition: string) => condition.startsWith(`!${HAS_RESTORE}`);
+
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
   /** What comes between the operator and the next pod. */
   readonly obstacles = { blocksWebhook: false, refusesRestore: false, refusesClosedBudget: false, exceedsQuota: false };
   /** From the end of a pod to its successor. */
   recreateS = 4;
+  readonly controller: StatefulSetController;
   private readonly world: World;
   private revision = 0;
 
   constructor(world: World) {
     this.world = world;
+    this.controller = new StatefulSetController(world.kubernetes, SET.name);
     const metadata = { name: WEBHOOK.service.name, labels: { 'safekeeper.dev/rollout-guard': 'true' } };
     for (const plural of ['mutatingwebhookconfigurations', 'validatingadmissionpolicybindings'])
       world.kubernetes.put(plural, { apiVersion: 'admissionregistration.k8s.io/v1', kind: '', metadata });
     this.changeTemplate();
-    world.time.every(1_000, () => this.rollUnguarded());
+    world.time.every(1_000, () => {
+      this.rollUnguarded();
+      // With nodes they do that themselves.
+      for (const each of world.nodes ? [] : [...this.controller.refused]) world.restart(each);
+    });
+  }
+
+  /** Whether the set's controller tries now, and the API server admits the pod. */
+  createsPod(safekeeper: Safekeeper): boolean {
+    const isAdmitted = () => this.isWebhookUp || !this.needsWebhook('inject', `safekeeper-${safekeeper.id}`);
+    return this.controller.creates(safekeeper, isAdmitted);
+  }
+
+  get isWebhookUp(): boolean {
+    return this.world.operator.isRunning && !this.obstacles.blocksWebhook;
+  }
+
+  /** Whether every pod has `restore`, and no new one is created without it. */
+  get guardsAllStarts(): boolean {
+    const hasRestore = (each: Safekeeper) => findRestore(this.podOf(each) ?? ({ spec: {} } as Pod)) !== undefined;
+    return this.world.inService.every(hasRestore) && this.failingConditions('inject').some(isAboutRestore);
   }
 
   get outdated(): Safekeeper[] {
@@ -74,6 +101,7 @@ export class Protection {
       spec,
       status,
     });
+    this.controller.report();
   }
 
   /** Makes it a pod of the set, and passes it through the webhook if that is up. */
@@ -87,6 +115,8 @@ export class Protection {
       },
       spec: {
         ...(spec as object),
+        hostname: metadata.name,
+        subdomain: SET.name,
         volumes: [],
         ...this.podSpec(metadata.name),
       },
@@ -114,13 +144,16 @@ export class Protection {
   }
 
   private dryRun(sent: Stored): Reply {
+    if (!this.isWebhookUp && this.needsWebhook('inject', sent.metadata.name))
+      return json({ reason: 'InternalError', message: 'failed calling webhook "main.safekeeper.dev"' }, 500);
     const pod = this.mutate(sent, true);
     if (this.obstacles.exceedsQuota) return json({ reason: 'Forbidden', message: OVER_QUOTA }, 403);
     const isRefused = this.obstacles.refusesRestore && findRestore(pod as unknown as Pod) !== undefined;
     return isRefused ? json({ reason: 'Forbidden', message: 'no init containers' }, 403) : json(pod, 201);
   }
 
-  private mutate(pod: Stored, isDryRun = false): Stored {
+  private mutate(sent: Stored, isDryRun = false): Stored {
+    const pod = applyPolicy(this.world.kubernetes, sent);
     const view = this.viewOfWebhook('inject');
     if (view === undefined) return pod;
     return jsonPatch.applyPatch(
@@ -154,15 +187,23 @@ export class Protection {
 
   /** Whether an entry with `Fail` matches the pod, whose claim has the same name. */
   needsWebhook(route: Route, pod: string): boolean {
+    const sent = { apiVersion: 'v1', kind: 'Pod', metadata: { name: pod }, spec: { volumes: [] } };
+    const lacksRestore = () => applyPolicy(this.world.kubernetes, sent) === sent;
+    return this.failingConditions(route).some(
+      (condition) => condition.includes(`"${pod}"`) || (isAboutRestore(condition) && lacksRestore()),
+    );
+  }
+
+  private failingConditions(route: Route): string[] {
     const [{ webhooks = [] } = {}] = this.world.kubernetes.list(
       'mutatingwebhookconfigurations',
     ) as V1MutatingWebhookConfiguration[];
-    return webhooks.some(
-      ({ clientConfig, failurePolicy, matchConditions = [] }) =>
-        failurePolicy === 'Fail' &&
-        clientConfig.service?.path?.startsWith(`/${route}/`) &&
-        matchConditions.every(({ expression }) => expression.includes(`"${pod}"`)),
-    );
+    return webhooks
+      .filter(
+        ({ clientConfig, failurePolicy }) =>
+          failurePolicy === 'Fail' && clientConfig.service?.path?.startsWith(`/${route}/`),
+      )
+      .flatMap(({ matchConditions = [] }) => matchConditions.map(({ expression }) => expression));
   }
 
   /** An eviction that passes the webhook first. */
@@ -202,7 +243,9 @@ export class Protection {
 
   /** The API server, with what follows from evictions and deletions of pods. */
   readonly serve = (request: Request): Reply | Promise<Reply> => {
-    const { kubernetes, neon } = this.world;
+    const { kubernetes, neon, setup } = this.world;
+    if (kubernetes.isUp && request.path === POLICY_API)
+      return json({ resources: setup.hasPolicies ? [{ name: POLICIES }] : [] });
     if (kubernetes.isUp && request.path.endsWith('/pods') && new URLSearchParams(request.query).has('dryRun'))
       return this.dryRun(JSON.parse(request.body!));
     if (kubernetes.isUp && request.path.endsWith('-dry-run/eviction'))

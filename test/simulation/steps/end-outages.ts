@@ -13,6 +13,7 @@ export function endOutages(world: World): void {
   Object.assign(world.network.faults, { lost: 0, late: 0 });
   Object.assign(world.clockErrorsMs, { operator: 0, restore: 0 });
   world.resources.edit({ paused: false, auth: null, recovery: { mode: 'Automatic' } });
+  world.protection?.controller.stopped.clear();
   for (const safekeeper of world.inService) bringBack(world, safekeeper);
   for (const { compute } of neon.timelines) if (compute) Object.assign(compute, { cutOffFrom: [], delayedTo: [] });
   for (const timeline of neon.timelines)

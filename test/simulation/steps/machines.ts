@@ -155,7 +155,7 @@ async function killMachine(world: World, safekeepers: readonly Safekeeper[], pic
   for (const each of safekeepers) world.wipe(each);
 }
 
-function shuffle<Item>(items: readonly Item[], pick: Target['pick']): Item[] {
+export function shuffle<Item>(items: readonly Item[], pick: Target['pick']): Item[] {
   const left = [...items];
   return items.flatMap(() => left.splice(left.indexOf(pick(left)), 1));
 }
