@@ -38,6 +38,8 @@ const RETRY_CAP_MS = 1_000_000;
  * Every eighth take returns the key that has waited longest, so that many user changes do not starve the other lanes.
  */
 const FAIR_TURN = 8;
+/** Without a reason, each abort would build an error with a stack trace that nobody reads. */
+const EARLIER_ALARM = new Error('an earlier alarm was set');
 
 /**
  * Keys that need a reconcile. Each key is in the queue once and is never processed twice at the same time: a key added
@@ -216,7 +218,7 @@ export class WorkQueue<Key extends string> {
   private setAlarm(): void {
     const atMs = this.delayed.peek()?.atMs;
     if (atMs === undefined || (this.alarm !== undefined && this.alarm.atMs <= atMs)) return;
-    this.alarm?.controller.abort();
+    this.alarm?.controller.abort(EARLIER_ALARM);
     const controller = new AbortController();
     this.alarm = { atMs, controller };
     const ring = () => {
