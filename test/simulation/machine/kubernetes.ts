@@ -106,21 +106,22 @@ export class Kubernetes {
   readonly serve = ({ method, path, query, headers, body }: Request): Reply => {
     if (!this.isUp) return 'Reset';
     const [, plural = '', name, isStatus] = PATH.exec(path) ?? [];
-    const sent = JSON.parse(body ?? '{}');
+    const sent = body === undefined ? {} : JSON.parse(body);
     if (plural === 'selfsubjectaccessreviews') return json({ ...sent, status: { allowed: true } }, 201);
     if (this.refusesWrites && method !== 'GET' && SCHEMAS.has(plural))
       return refusal(500, 'InternalError', 'failed calling webhook');
-    if (new URLSearchParams(query).has('dryRun')) return json(sent);
+    const parameters = new URLSearchParams(query);
+    if (parameters.has('dryRun')) return json(sent);
     if (method === 'POST') {
       return this.get(plural, sent.metadata.name) ? refusal(409, 'AlreadyExists') : json(this.put(plural, sent), 201);
     }
-    if (name === undefined) return this.serveCollection(plural, new URLSearchParams(query));
+    if (name === undefined) return this.serveCollection(plural, parameters);
     const old = this.get(plural, name);
     const isApply = headers?.['content-type'] === 'application/apply-patch+yaml';
     if (old === undefined) return isApply && !isStatus ? json(this.put(plural, sent), 201) : refusal(404, 'NotFound');
     const { uid, resourceVersion } = { ...old.metadata, ...sent.metadata, ...sent.preconditions };
     if (uid !== old.metadata.uid || resourceVersion !== old.metadata.resourceVersion) return refusal(409, 'Conflict');
-    if (method === 'GET') return json(old);
+    if (method === 'GET') return { status: 200, text: textOf(old) };
     if (method === 'DELETE') return json(this.delete(plural, name));
     if (method === 'PATCH' && !isApply) return json(this.patch(plural, name, sent));
     return json(this.put(plural, isStatus ? { ...old, status: sent.status } : { ...sent, status: old.status }));
@@ -130,7 +131,7 @@ export class Kubernetes {
     if (query.has('watch')) return { status: 200, text: '', open: (signal) => this.watch(plural, query, signal) };
     const hasLabels = parseLabelSelector(query.get('labelSelector') ?? '');
     const items = this.list(plural).filter((each) => hasLabels(each as never) && hasField(each, query));
-    return json({ metadata: this.version, items });
+    return { status: 200, text: `{"metadata":${JSON.stringify(this.version)},"items":[${items.map(textOf).join()}]}` };
   }
 
   private watch(plural: string, query: URLSearchParams, signal: AbortSignal): Watch {
@@ -174,6 +175,15 @@ export class Kubernetes {
     if (!this.collections.has(plural)) this.collections.set(plural, new Map());
     return this.collections.get(plural)!;
   }
+}
+
+const TEXTS = new WeakMap<Stored, string>();
+
+/** A stored object is never changed, only replaced, and most are read many times. */
+function textOf(object: Stored): string {
+  const text = TEXTS.get(object) ?? JSON.stringify(object);
+  TEXTS.set(object, text);
+  return text;
 }
 
 function admit(schema: Schema | undefined, sent: Stored, old: Stored | undefined): Stored {

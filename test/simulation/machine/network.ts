@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { allowManyListeners } from '../../../src/base/deadline.ts';
 import { Failure } from '../../../src/base/failure.ts';
 import type { HttpRequest, HttpResponse, HttpStream } from '../../../src/http/client.ts';
 import type { HttpConnections } from '../../../src/http/renewable-client.ts';
@@ -48,6 +48,7 @@ export class Network {
   private readonly time: Time;
   private readonly random: Random;
   private readonly connect: (origin: string) => Server;
+  private date = { second: NaN, text: '' };
 
   constructor(time: Time, random: Random, connect: (origin: string) => Server) {
     this.time = time;
@@ -94,14 +95,14 @@ export class Network {
         for (const observe of this.observers) observe(sent, reply);
         if (reply === 'Dropped') return;
         if (reply === 'Reset') return this.carry(onReset, onReset);
-        const headers = { date: new Date(this.time.wallMs).toUTCString() };
+        const headers = { date: this.httpDate() };
         this.carry(() => {
           end();
           resolve({ headers, ...reply });
         }, onReset);
       };
       const timeout = this.time.after(timeoutMs, onTimeout);
-      setMaxListeners(0, signal);
+      allowManyListeners(signal);
       signal.addEventListener('abort', onAbort);
       this.carry(() => {
         const reply = this.proxyOf(origin)?.serve(request, serve) ?? serve(request);
@@ -109,6 +110,12 @@ export class Network {
         else respond(reply);
       }, onReset);
     });
+  }
+
+  private httpDate(): string {
+    const second = Math.floor(this.time.wallMs / 1_000);
+    if (second !== this.date.second) this.date = { second, text: new Date(this.time.wallMs).toUTCString() };
+    return this.date.text;
   }
 
   /** One message on its way. */

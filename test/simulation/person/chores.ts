@@ -102,7 +102,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
   },
   'says which safekeeper a pod is': {
-    words: /.*say which safekeeper pod safekeeper-\d+/,
+    words: /^.*say which safekeeper pod safekeeper-\d+/,
     perform({ kubernetes }, { lead }) {
       for (const [, pod, id] of lead.matchAll(/which safekeeper pod (safekeeper-(\d+))/g))
         kubernetes.patch('pods', pod!, { metadata: { annotations: { 'safekeeper.dev/id': id } } });
