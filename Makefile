@@ -81,9 +81,13 @@ soak: test-tools build
 model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
 
+# With its usual budget Node 20 spends a third of a campaign on optimizing code that is not hot. Later versions refuse the flag.
+SIMULATE_FLAGS = --max-semi-space-size=64 --single-threaded-gc \
+  $(shell node --interrupt-budget=600000 --version >/dev/null 2>&1 && echo --interrupt-budget=600000)
+
 ## simulate: play random histories of failures against the real controllers, in virtual time (COUNT=10000; docs/internals/simulation.md)
 simulate: node_modules/.installed
-	@node --max-semi-space-size=64 --import tsx test/simulation/simulate.ts
+	@node $(SIMULATE_FLAGS) --import tsx test/simulation/simulate.ts
 
 ## mutants: change src/domain in small ways, and list what test/domain does not notice (FILE=src/domain/recovery/fence.ts for one file; hours in all)
 mutants: test-tools
