@@ -193,12 +193,14 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await kubectl('delete pod sk-7');
   });
 
-  test('with Fail no safekeeper is created while the operator is down, but other pods are', async () => {
-    await kubectl('patch skc neon --type=merge -p {"spec":{"protection":{"failurePolicy":"Fail"}}}');
-    await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('Fail');
+  test('while the operator is down no safekeeper is created without restore, but other pods are', async () => {
+    await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('Ignore Fail');
     await operator[Symbol.asyncDispose]();
     await poll(injected).toContain('failed calling webhook');
     await kubectl('create -f -', { ...safekeeper(5), metadata: { name: 'other' } });
+    const { spec, ...patched } = safekeeper(6);
+    const restore = { ...spec.containers[0], name: 'restore', args: ['restore', '--data-dir=/data'] };
+    await kubectl('create -f - --dry-run=server', { ...patched, spec: { ...spec, initContainers: [restore] } });
   });
 
   test('the guard refuses only controllers, only for ready pods, and only while the operator may evict', async () => {

@@ -84,10 +84,10 @@ async function openRealDoor(address: KubeApiserverAddress): Promise<ApiDoor> {
 }
 
 /** For tests that need a real server. */
-export async function startOwnKubeApiserver(): Promise<KubeApiserver> {
+export async function startOwnKubeApiserver(flags: readonly string[] = []): Promise<KubeApiserver> {
   const programs = await findEnvtest();
   if ('missing' in programs) throw new Error(programs.missing);
-  return await startKubeApiserver(programs.path);
+  return await startKubeApiserver(programs.path, flags);
 }
 
 async function withNamespace(

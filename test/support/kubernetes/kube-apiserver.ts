@@ -42,11 +42,11 @@ const START_TRIES = 3;
 const ISSUER = 'https://kubernetes.default.svc';
 
 /** Starts the programs in the directory returned by `findEnvtest`. It is ready after about five seconds. */
-export async function startKubeApiserver(programs: string): Promise<KubeApiserver> {
+export async function startKubeApiserver(programs: string, flags: readonly string[] = []): Promise<KubeApiserver> {
   for (let attempt = 1; ; attempt++) {
     const directory = await mkdtemp(join(tmpdir(), 'kube-apiserver-'));
     try {
-      return await startIn(programs, directory);
+      return await startIn(programs, directory, flags);
     } catch (error) {
       await rm(directory, { recursive: true, force: true });
       if (attempt === START_TRIES) throw error;
@@ -71,7 +71,7 @@ export function kubeconfigOf({ url, ca, token, tokenFile }: Access, namespace = 
   });
 }
 
-async function startIn(programs: string, directory: string): Promise<KubeApiserver> {
+async function startIn(programs: string, directory: string, flags: readonly string[]): Promise<KubeApiserver> {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const privateKey = keys.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   const token = randomBytes(16).toString('hex');
@@ -87,6 +87,7 @@ async function startIn(programs: string, directory: string): Promise<KubeApiserv
   const startApiserver = () =>
     startTethered(directory, 'kube-apiserver', join(programs, 'kube-apiserver'), [
       ...apiserverFlags(directory),
+      ...flags,
       `--etcd-servers=${etcdUrl}`,
       `--secure-port=${port}`,
     ]);
