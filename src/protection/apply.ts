@@ -57,7 +57,9 @@ export class Applier {
     const budgetRefusal = typeof written === 'object' ? written.refusal : undefined;
     if (!opens) await markPods();
     const registrations =
-      plan.webhook === 'Keep' ? 'Kept' : await this.registrar.register(round, observed, plan.webhook, plan.standing);
+      plan.webhook === 'Keep'
+        ? 'Kept'
+        : await this.registrar.register(round, { ...observed, withheld: plan.withheld }, plan.webhook);
     const { restart } = plan;
     const isLocked = budgetRefusal !== undefined ? observed.evictionWebhook?.kind === 'Answers' : written !== undefined;
     const isDue =

@@ -23,7 +23,6 @@ import { admittedImage, rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import { planWebhook } from './webhook-entries.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
-import { planStandingInjections, type StandingInjections } from './webhook/standing-injection.ts';
 
 /** What should be so after this reconcile. */
 export interface Plan {
@@ -34,7 +33,6 @@ export interface Plan {
   /** Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
   readonly webhook: WebhookEntries | 'Keep';
-  readonly standing: StandingInjections;
   readonly withheld: ProtectionStatus['withheld'];
   readonly repairs: Repairs;
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
@@ -62,7 +60,6 @@ export function plan(seen: Observed): Plan {
         ? new Map(pods.map((pod) => [pod, marksFor(observed, pod, rolloutStates.get(pod), owners.get(pod)?.workload)]))
         : undefined,
     webhook: planWebhook(observed),
-    standing: mayChange === true ? planStandingInjections({ ...seen, withheld }) : new Map(),
     outlooks: outlooksOf(observed, repairs),
     restart: planRestart(observed, repairs),
   };

@@ -64,7 +64,10 @@ const WORKLOADS = [
       selector: { matchLabels },
       template: templateOf(['--broker-endpoint=http://broker']),
       volumeClaimTemplates: [
-        { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: 1 } } } },
+        {
+          metadata: { name: 'data' },
+          spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: 1 } } },
+        },
       ],
     },
   },
@@ -127,7 +130,10 @@ describe.skipIf(!canRun || process.platform !== 'linux').each([
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'without-operator-'));
-    const flags = ['--enable-admission-plugins=OwnerReferencesPermissionEnforcement', ...(hasPolicies ? WITH_POLICIES : [])];
+    const flags = [
+      '--enable-admission-plugins=OwnerReferencesPermissionEnforcement',
+      ...(hasPolicies ? WITH_POLICIES : []),
+    ];
     [server, port] = await Promise.all([startOwnKubeApiserver(flags), freePort()]);
     writeFileSync(join(directory, 'config'), kubeconfigOf(server, 'neon'));
     await kubectl('create namespace neon');
@@ -177,7 +183,8 @@ describe.skipIf(!canRun || process.platform !== 'linux').each([
   });
 
   test('check names the gap that Ignore leaves, and its command closes it', async () => {
-    const [, command = ''] = /can lack the restore container.*?`kubectl (patch [^`]+)`/.exec(await plugin('check')) ?? [];
+    const [, command = ''] =
+      /can lack the restore container.*?`kubectl (patch [^`]+)`/.exec(await plugin('check')) ?? [];
     await kubectl(command.replaceAll("'", ''));
     await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('Ignore Fail');
     await poll(() => plugin('check')).not.toContain('can lack the restore container');
@@ -243,6 +250,11 @@ describe.skipIf(!canRun || process.platform !== 'linux').each([
     await poll(() => kubectl(`get ${leftovers} -o name`)).toBe('');
     await poll(roll).toContain('deleted');
     // The API server forgets a policy a moment after its deletion.
-    await poll(() => kubectl('get pod sk-1 -o name').then(deletePods).then(() => setTimeout(1_000)).then(images)).toBe('none,none,none');
+    await poll(() =>
+      kubectl('get pod sk-1 -o name')
+        .then(deletePods)
+        .then(() => setTimeout(1_000))
+        .then(images),
+    ).toBe('none,none,none');
   });
 });

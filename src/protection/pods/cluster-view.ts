@@ -3,6 +3,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
 import type { OrderedDisk } from '../../api/outages.ts';
 import { type Identity, podMarks, type Withheld } from '../../api/protection.ts';
+import { remembered } from '../../base/remembered.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
@@ -22,16 +23,10 @@ export interface ClusterView {
   readonly orderedDisk?: OrderedDisk | undefined;
 }
 
-const knownIds = new WeakMap<ClusterView, Map<Pod, number | undefined>>();
-
-/** The id with which the pod has responded, or will. */
-export function idOf(view: ClusterView, pod: Pod): number | undefined {
-  // Each roster names all pods.
-  const ids = knownIds.get(view) ?? new Map<Pod, number | undefined>();
-  knownIds.set(view, ids);
-  if (!ids.has(pod)) ids.set(pod, entryOf(view, pod)?.id ?? identify(pod, view.identities));
-  return ids.get(pod);
-}
+/** The id with which the pod has responded, or will. Each roster asks for all pods. */
+export const idOf = remembered(
+  (view: ClusterView, pod: Pod) => entryOf(view, pod)?.id ?? identify(pod, view.identities),
+);
 
 /** The status of the safekeeper that has responded from this pod. */
 export function entryOf({ status }: ClusterView, { metadata }: Pod) {

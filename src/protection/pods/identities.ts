@@ -116,13 +116,15 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
 
 /** The id of a pod's safekeeper, by its command line, or by its claim and slot if these agree on one safekeeper. */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
+  const declared = declaredId(pod);
+  if (declared !== undefined) return declared;
   const claims = pod.spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
   const byClaim = identities.filter(({ claim }) => claim !== undefined && claims.includes(claim));
   const ownSlot = slotOf(pod);
   const bySlot = identities.filter(({ slot }) => slot === ownSlot);
   const hasBoth = byClaim.length > 0 && bySlot.length > 0;
   const fitting = hasBoth ? byClaim.filter((each) => bySlot.includes(each)) : [...byClaim, ...bySlot];
-  return declaredId(pod) ?? (fitting.length === 1 ? fitting[0]?.id : undefined);
+  return fitting.length === 1 ? fitting[0]?.id : undefined;
 }
 
 /** What was learned about the pod's safekeeper; for a new one, what all others have in common. */

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { configMapName, PAGES } from '../../api/ledger.ts';
 import { parseRestoreReport, type RestoreReport } from '../../api/roster.ts';
+import { remembered } from '../../base/remembered.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import { IMAGE_REASONS } from '../../kube/pod-trouble.ts';
 import type { Container, Pod, Volume, VolumeMount } from './pod.ts';
@@ -25,9 +26,18 @@ const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 /** A shell's comment, or in the group what can hide a `#`. */
 const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
 
+// Every rule asks again, and nothing changes a pod or its parts.
+const commands = remembered(({ command = [], args = [] }: Container) =>
+  [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' '),
+);
+const flagValues = remembered(findValues);
+const layouts = remembered(findLayout);
+const declaredIds = remembered(findDeclaredId);
+const reports = remembered((pod: Pod) => parseRestoreReport(restoreState(pod)?.terminated?.message ?? ''));
+
 /** Without the comments of a script. */
-export function commandOf({ command = [], args = [] }: Container): string {
-  return [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' ');
+export function commandOf(container: Container): string {
+  return commands(container, undefined);
 }
 
 /** Whether the spec shows the safekeeper's command line, which a script in the image would hide. */
@@ -41,7 +51,11 @@ export function findSafekeeper({ spec: { containers } }: Pod): Container | undef
 }
 
 /** The values of a flag as they are written. `flag` is a regular expression. */
-export function valuesOf(container: Container, flag: string): string[] {
+export function valuesOf(container: Container, flag: string): readonly string[] {
+  return flagValues(container, flag);
+}
+
+function findValues(container: Container, flag: string): string[] {
   const command = commandOf(container);
   const call = command.slice(SAFEKEEPER_CALL.exec(command)?.index);
   const found = [...call.matchAll(new RegExp(`(?:^|[\\s"'])(?:${flag})(?:=| +)([^\\s;]*)`, 'g'))];
@@ -73,6 +87,10 @@ export function mayAssign(container: Container, name: string): boolean {
 }
 
 export function declaredId(pod: Pod): number | undefined {
+  return declaredIds(pod, undefined);
+}
+
+function findDeclaredId(pod: Pod): number | undefined {
   const container = findSafekeeper(pod);
   const value = container !== undefined && showsCommand(container) ? flagValue(container, '--id') : undefined;
   return value !== undefined && /^\d{1,15}$/.test(value) ? Number(value) : undefined;
@@ -97,6 +115,10 @@ function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
 
 /** `reported` is the data directory that a running safekeeper has named. */
 export function readLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
+  return layouts(pod, reported);
+}
+
+function findLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
   const container = findSafekeeper(pod);
   if (container === undefined)
     return err({ reason: 'DataVolumeUnknown', message: "the safekeeper's container cannot be told from the others" });
@@ -134,7 +156,7 @@ export function restoreState(pod: Pod) {
 }
 
 export function restoreReport(pod: Pod): RestoreReport | undefined {
-  return parseRestoreReport(restoreState(pod)?.terminated?.message ?? '');
+  return reports(pod, undefined);
 }
 
 export function cannotPullRestore(pod: Pod): boolean {

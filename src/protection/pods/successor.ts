@@ -1,4 +1,5 @@
 import { podMarks } from '../../api/protection.ts';
+import { remembered } from '../../base/remembered.ts';
 import type { Pod } from './pod.ts';
 import { withoutInjection } from './restore-container.ts';
 import type { Workload } from './workloads.ts';
@@ -9,7 +10,9 @@ const CONTROLLER_LABEL =
 const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
 
 /** The pod that would be sent to the API server in this one's place. Without a workload it is taken to be the same again. */
-export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
+export const successorOf = remembered(findSuccessor);
+
+function findSuccessor(pod: Pod, workload: Workload | undefined): Pod {
   const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;
   const common = {
     name,

@@ -13,7 +13,7 @@ import { findPolicyVersion, writePolicy } from './admission-policy.ts';
 import { HeldWorkloads } from './held-workloads.ts';
 import { readConfigurationOwner } from './installation-owner.ts';
 import { CONFIGURATIONS, register, type Route, type WebhookEndpoint, type WebhookEntries } from './registration.ts';
-import type { StandingInjections } from './standing-injection.ts';
+import { planStandingInjections, type StandingInjections } from './standing-injection.ts';
 
 export interface RegistrarOptions extends WakeUps {
   readonly client: KubeClient;
@@ -53,7 +53,7 @@ export class Registrar {
     return (await this.recent.owner.get(input, FALLBACK_RECHECK_MS, read)) ?? webhook.namespaceOwner;
   }
 
-  async register(round: Round, evidence: Evidence, wanted: WebhookEntries, standing: StandingInjections) {
+  async register(round: Round, evidence: Evidence, wanted: WebhookEntries) {
     const { client, webhook } = this.options;
     const { inject, evict = false } = wanted;
     const write = async (endpoint: WebhookEndpoint) => {
@@ -73,25 +73,22 @@ export class Registrar {
       await attempt(round, 'have refused pods created', () =>
         this.held.wake(evidence.namespace, inject.selector, round.signal),
       );
-    if (webhook !== undefined && problem === undefined) await this.keepPolicy(round, evidence, webhook, standing);
+    if (webhook !== undefined && problem === undefined)
+      await this.keepPolicy(round, evidence, webhook, inject !== undefined);
     return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
   }
 
   /** The policy only shortens a wait, so its failure is no finding. */
-  private async keepPolicy(
-    { signal }: Round,
-    evidence: Evidence,
-    webhook: WebhookEndpoint,
-    wanted: StandingInjections,
-  ) {
+  private async keepPolicy({ signal }: Round, evidence: Evidence, webhook: WebhookEndpoint, injects: boolean) {
     const { client, log } = this.options;
-    // A dry run shows when somebody has deleted it.
-    const input = [[...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
     const write = async () => {
-      const version = await this.recent.version.get(undefined, FALLBACK_RECHECK_MS, () =>
-        findPolicyVersion(client, signal),
-      );
-      await this.recent.policy.get([version, input], FALLBACK_RECHECK_MS, () =>
+      const find = () => findPolicyVersion(client, signal);
+      const version = await this.recent.version.get(undefined, FALLBACK_RECHECK_MS, find);
+      if (version === undefined) return;
+      const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
+      // A dry run shows when somebody has deleted it.
+      const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
+      await this.recent.policy.get(input, FALLBACK_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),
       );
     };

@@ -165,6 +165,8 @@ export class Protection {
         isDryRun,
         this.world.time.wallMs,
       ).patch as Operation[],
+      false,
+      false,
     ).newDocument;
   }
 
