@@ -62,6 +62,10 @@ export async function onNode(name: string, order: string): Promise<void> {
   await promisify(execFile)(MACHINE, ['node', name, ...order.split(' ')]);
 }
 
+export async function switchPolicies(to: 'on' | 'off'): Promise<void> {
+  await promisify(execFile)(MACHINE, ['policies', to]);
+}
+
 export async function cutPower(): Promise<void> {
   await promisify(execFile)(MACHINE, ['power-cut']);
 }

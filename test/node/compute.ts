@@ -19,6 +19,7 @@ const COMMIT_INTERVAL_MS = 100;
 /** What the manual promises. Waiting for a cached name would take up to 30 s. */
 const PAUSE_MAX_S = 2;
 const BASELINE_MS = 10_000;
+const COMPUTE_START_MS = 45_000;
 
 /**
  * A compute that commits ten rows a second, and finds its safekeepers by names that the node's DNS caches for 30 s. With NEON_BIN it
@@ -27,6 +28,7 @@ const BASELINE_MS = 10_000;
 export class Compute {
   private readonly children: ChildProcessWithoutNullStreams[] = [];
   private readonly acknowledgedAtMs: number[] = [];
+  private safekeepers = '';
 
   get rowCount(): number {
     return this.acknowledgedAtMs.length;
@@ -38,14 +40,43 @@ export class Compute {
     rmSync(DIRECTORY, { recursive: true, force: true });
     mkdirSync(DIRECTORY, { recursive: true });
     if (isReal) await this.startNeon(safekeepers);
-    const standIn = [process.execPath, join(import.meta.dirname, 'stand-in/compute.mjs'), safekeepers];
-    void this.write(this.spawn('client', isReal ? [...PSQL, '-v', 'ON_ERROR_STOP=1'] : standIn));
-    await this.untilCommitting();
+    this.safekeepers = safekeepers;
+    await this.startClient();
   }
 
-  async untilCommitting(): Promise<void> {
+  /** After `stop`, which has let the pageserver upload nothing. A compute that does not come up is started anew, as by a startup probe. */
+  async startAgain(timeout: number): Promise<void> {
+    if (isReal) {
+      this.startStorage();
+      let startedMs = -Infinity;
+      const isUp = async () => {
+        if (performance.now() - startedMs > COMPUTE_START_MS) {
+          for (const child of this.children.splice(2)) end(child);
+          await sleep(1_000);
+          this.startComputeCtl();
+          startedMs = performance.now();
+        }
+        return await this.sql('select 1').catch(() => 'down');
+      };
+      await expect.poll(isUp, { timeout }).toBe('1');
+    }
+    await this.startClient(timeout);
+  }
+
+  private async startClient(timeout?: number): Promise<void> {
+    const standIn = [
+      process.execPath,
+      join(import.meta.dirname, 'stand-in/compute.mjs'),
+      this.safekeepers,
+      `${this.rowCount}`,
+    ];
+    void this.write(this.spawn('client', isReal ? [...PSQL, '-v', 'ON_ERROR_STOP=1'] : standIn));
+    await this.untilCommitting(timeout);
+  }
+
+  async untilCommitting(timeout?: number): Promise<void> {
     const goal = this.rowCount + 10;
-    await expect.poll(() => this.rowCount).toBeGreaterThan(goal);
+    await expect.poll(() => this.rowCount, timeout === undefined ? {} : { timeout }).toBeGreaterThan(goal);
   }
 
   /** A busy machine pauses commits by itself. The baseline is the longest such pause, before the steps and after them. */
@@ -95,8 +126,7 @@ export class Compute {
     ];
     writeFileSync(join(DIRECTORY, 'pageserver.toml'), pageserver.join('\n'));
     writeFileSync(join(DIRECTORY, 'identity.toml'), 'id = 1');
-    this.spawn('storage_broker', [join(NEON_BIN, 'storage_broker'), `--listen-addr=${new URL(BROKER).host}`]);
-    this.spawn('pageserver', [join(NEON_BIN, 'pageserver'), '-D', DIRECTORY]);
+    this.startStorage();
     const send = (method: string, path: string, body: object) =>
       expect
         .poll(() =>
@@ -127,7 +157,17 @@ export class Compute {
     await this.sql('create table acknowledged(id int primary key)');
   }
 
+  private startStorage(): void {
+    this.spawn('storage_broker', [join(NEON_BIN, 'storage_broker'), `--listen-addr=${new URL(BROKER).host}`]);
+    this.spawn('pageserver', [join(NEON_BIN, 'pageserver'), '-D', DIRECTORY]);
+  }
+
   private async startPostgres(): Promise<void> {
+    this.startComputeCtl();
+    await expect.poll(() => this.sql('select 1')).toBe('1');
+  }
+
+  private startComputeCtl(): void {
     const postgres = join(POSTGRES_DISTRIB_DIR, 'v17/bin/postgres');
     const flags = [
       '--pgdata=pgdata',
@@ -138,7 +178,6 @@ export class Compute {
       '--dev',
     ];
     this.spawn('compute', [join(NEON_BIN, 'compute_ctl'), ...flags]);
-    await expect.poll(() => this.sql('select 1')).toBe('1');
   }
 
   private sql(text: string): Promise<string> {
@@ -147,8 +186,10 @@ export class Compute {
 
   private async write(client: ChildProcessWithoutNullStreams): Promise<void> {
     const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
-    for (let row = 1; ; row++) {
-      client.stdin.write(`insert into acknowledged values (${row}) returning id;\n`);
+    for (let row = this.rowCount + 1; ; row++) {
+      // A row that was never acknowledged may have been committed.
+      const insert = `insert into acknowledged values (${row}) on conflict (id) do update set id = excluded.id`;
+      client.stdin.write(`${insert} returning id;\n`);
       if ((await lines.next()).value !== `${row}`) return;
       this.acknowledgedAtMs.push(performance.now());
       await sleep(COMMIT_INTERVAL_MS);

@@ -1,10 +1,17 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { HOSTNAME, volumeOn } from '../support/protection/nodes.ts';
+import { HOSTNAME } from '../support/protection/nodes.ts';
 import { follow, onNode, run } from './commands.ts';
 import { Compute, isReal, PAGESERVER } from './compute.ts';
-import { kubectl, NAMES, SLOW, startNamedSafekeepers, status, untilOpen, volumeOf } from './named-safekeepers.ts';
+import {
+  createLocalVolumes,
+  kubectl,
+  NAMES,
+  SLOW,
+  startNamedSafekeepers,
+  status,
+  untilSafe,
+  volumeOf,
+} from './named-safekeepers.ts';
 import { explainFailure, removeAll } from './safekeepers.ts';
 
 // Safekeepers 1, 2 and 3 begin on node2, node3 and node4. node1 has the operator and the compute, and is the spare.
@@ -20,18 +27,6 @@ const setDelay = (value: string | null) =>
   kubectl(
     `patch skc neon --type=merge --patch='${JSON.stringify({ spec: { protection: { replaceVolumesAfter: value } } })}'`,
   );
-
-function volume(name: string, node: string, claim?: string): object {
-  mkdirSync(join(process.env['NODE_VOLUMES'] ?? '', name));
-  const { spec, ...rest } = volumeOn(name, node);
-  const claimRef = claim === undefined ? undefined : { namespace: 'neon', name: claim };
-  return { ...rest, spec: { ...spec, claimRef, local: { path: `/var/lib/volumes/${name}` } } };
-}
-
-async function untilSafe(): Promise<void> {
-  await expect.poll(() => status('message'), SLOW).toMatch(/^Safe/);
-  await untilOpen();
-}
 
 /** The first command that the cluster's message names, and that has not been run. Undefined once the cluster is safe. */
 async function nextCommand(done: readonly string[]): Promise<string | undefined> {
@@ -62,13 +57,7 @@ beforeAll(async () => {
   await removeAll();
   await run('make build image deploy; npm install --global --ignore-scripts .; kubectl create namespace neon');
   for (const node of FURTHER) await onNode(node, 'on');
-  const type = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'local' } };
-  const items = [
-    { ...type, provisioner: 'kubernetes.io/no-provisioner', volumeBindingMode: 'WaitForFirstConsumer' },
-    ...FURTHER.map((node, ordinal) => volume(`first-${node}`, node, `wal-sk-${ordinal}`)),
-    ...['node1', ...FURTHER, ADDED].map((node) => volume(`spare-${node}`, node)),
-  ];
-  await run(`kubectl create -f - <<<'${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}'`);
+  await createLocalVolumes(FURTHER, ['node1', ...FURTHER, ADDED]);
   // Left alone, the scheduler would put a successor beside safekeeper 2.
   const preference = { matchExpressions: [{ key: HOSTNAME, operator: 'In', values: ['node3'] }] };
   const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] };

@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** neon.safekeeper_connect_timeout */
 const TIMEOUT_MS = 10_000;
 const members = process.argv[2].split(',').map((address) => ({ address, row: 0, socket: undefined }));
-let row = 0;
+/** It goes on after the rows of an earlier compute. */
+let row = Number(process.argv[3]);
 
 async function stream(member) {
   const [host, port] = member.address.split(':');
