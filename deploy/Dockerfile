@@ -1,4 +1,4 @@
-# make image IMG=registry.example.com/safekeeper-operator:0.3.0
+# make image IMG=registry.example.com/safekeeper-operator:0.4.0
 # The first stage runs on the builder's own CPU, and the second runs no command, so no platform needs emulation.
 FROM --platform=$BUILDPLATFORM docker.io/library/node:24-bookworm-slim AS build
 WORKDIR /src

@@ -106,7 +106,7 @@ spec:
       # Refills an empty disk. Without it the safekeeper starts empty, and the operator restores it while it runs.
       initContainers:
         - name: restore
-          image: safekeeper-operator:0.3.0
+          image: safekeeper-operator:0.4.0
           args:
             - restore
             - --data-dir=/data

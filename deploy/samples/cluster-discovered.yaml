@@ -18,4 +18,5 @@ spec:
   # Needs the permissions of deploy/protection; see docs/guides/protection.md.
   protection:
     injectRestore: true
+    failurePolicy: Fail
     guardRollouts: true

@@ -52,10 +52,10 @@ test('`make example` can be repeated, and leaves other safekeepers alone', async
 
 test('`make deploy` and `status` say that nobody has pushed the image', async () => {
   await follow('docs/guides/deployment.md', 'Uninstalling');
-  await expect(run('make deploy IMG=safekeeper-operator:0.3.0 WAIT=5s')).rejects.toThrow('is not ready after 5s');
+  await expect(run('make deploy IMG=safekeeper-operator:0.4.0 WAIT=5s')).rejects.toThrow('is not ready after 5s');
   await expect
     .poll(() => run('kubectl safekeepers -n neon 2>&1 || true'))
-    .toContain("The operator's pods cannot start: the image safekeeper-operator:0.3.0");
+    .toContain("The operator's pods cannot start: the image safekeeper-operator:0.4.0");
 });
 
 test('Helm installs and uninstalls', async () => {

@@ -1,5 +1,5 @@
 # The operator at a fixed version. In your own repository one resource is enough: the address of this project with a tag, like
-#   - https://git.example.com/safekeeper-operator.git//deploy?ref=v0.3.0
+#   - https://git.example.com/safekeeper-operator.git//deploy?ref=v0.4.0
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -8,4 +8,4 @@ resources:
 images:
   - name: safekeeper-operator
     newName: registry.example.com/safekeeper-operator
-    newTag: 0.3.0
+    newTag: 0.4.0

@@ -34,7 +34,7 @@ type Client = Pick<KubeClient, 'get' | 'replace'>;
 type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
   readonly selector: PodSelector;
   /** No pod with one of these claims is created without the webhook. */
-  readonly emptyClaims?: readonly string[];
+  readonly awaitedClaims?: readonly string[];
 };
 /** What the API server shall ask about a cluster's pods. */
 export interface WebhookEntries {
@@ -104,11 +104,11 @@ function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | 
   return owner !== undefined && isFree ? { ...metadata, ownerReferences: [owner] } : metadata;
 }
 
-/** Conditions for the pods that are not created without the webhook. One that has `restore` already needs it only for a new volume. */
-function waitingPods({ failurePolicy, emptyClaims = [] }: Injection): string[] {
+/** Conditions for the pods that are not created without the webhook. One that has `restore` already needs it only for some claims. */
+function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[] {
   return [
     ...(failurePolicy === 'Fail' ? [`!${HAS_RESTORE}`] : []),
-    ...(emptyClaims.length === 0 ? [] : [usesClaimIn(JSON.stringify(emptyClaims))]),
+    ...(awaitedClaims.length === 0 ? [] : [usesClaimIn(JSON.stringify(awaitedClaims))]),
   ];
 }
 
