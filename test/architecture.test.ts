@@ -102,6 +102,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     proofs: ['pods', 'webhook'],
     disruptions: ['pods', 'proofs'],
     findings: ['pods', 'webhook', 'proofs', 'disruptions'],
+    'new-pods': ['pods', 'webhook', 'proofs', 'findings'],
     nodes: ['pods', 'proofs', 'disruptions', 'findings'],
     check: ['pods', 'webhook', 'proofs', 'disruptions', 'findings', 'nodes'],
   },

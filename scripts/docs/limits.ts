@@ -118,6 +118,16 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         time(constant('WEBHOOK_TIMEOUT_SECONDS') * TIMES.s),
         '`protection.failurePolicy` decides whether the pod starts without `restore`',
       ],
+      [
+        'Size of the admission policy, for all clusters',
+        formatBytes(constant('POLICY_BYTES_MAX')),
+        'The new pods of a cluster that does not fit depend on the webhook',
+      ],
+      [
+        'Time for peers to confirm [tails](../guides/restore.md#tails)',
+        time(constant('TAILS_TIMEOUT_MS')),
+        'The others are copied',
+      ],
       ['Entries of `status.protection.history`', count(constant('POD_EVENTS_MAX')), 'The oldest is dropped'],
       [
         'Entries of `status.protection.retainedVolumes`',

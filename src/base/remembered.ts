@@ -1,4 +1,7 @@
-/** Calls `read` once for each object and question, for as long as the object lives. The object must not change. */
+/**
+ * Calls `read` once for each object and question, for as long as the object lives. The object must not change, and must
+ * get a bounded number of questions.
+ */
 export function remembered<Part extends object, Answer, Question = undefined>(
   read: (part: Part, question: Question) => Answer,
 ): (part: Part, question: Question) => Answer {

@@ -11,7 +11,7 @@ import { type ReplaceOptions, replacePod } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import type { Watches } from './watches.ts';
-import { Registrar, type RegistrarOptions, type Registrations } from './webhook/registrar.ts';
+import { Registrar, type RegistrarOptions, type Registrations } from './new-pods/registrar.ts';
 
 export type ApplierOptions = ReplaceOptions & RegistrarOptions;
 

@@ -17,7 +17,7 @@ import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import { STEP_MS } from './wake-ups.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
-import type { Registrations } from './webhook/registrar.ts';
+import type { Registrations } from './new-pods/registrar.ts';
 import { storeFindings } from './findings/finding.ts';
 
 export type ClusterProtectionOptions = ObserverOptions &

@@ -37,7 +37,7 @@ import { attempt, type Round } from './round.ts';
 import type { ScannedCluster, WantedRepairs } from './scanned-cluster.ts';
 import type { WakeUps } from './wake-ups.ts';
 import type { Watches } from './watches.ts';
-import type { Registrations } from './webhook/registrar.ts';
+import type { Registrations } from './new-pods/registrar.ts';
 import type { WebhookEndpoint } from './webhook/registration.ts';
 
 export interface ObserverOptions extends WakeUps {

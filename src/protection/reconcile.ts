@@ -25,7 +25,7 @@ import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import { RESYNC_MS, STEP_MS } from './wake-ups.ts';
-import { unregister } from './webhook/registrar.ts';
+import { unregister } from './new-pods/registrar.ts';
 import { registeredClusters } from './webhook/registration.ts';
 
 export interface ProtectionOptions

@@ -14,7 +14,7 @@ type Options = Pick<RestoreOptions, 'http' | 'log'> & { readonly own: StoppedSaf
 
 const CONCURRENCY = 8;
 /** For all requests together. Without a response the tail is copied. */
-const PEERS_TIMEOUT_MS = 3_000;
+const TAILS_TIMEOUT_MS = 3_000;
 
 /**
  * Copies WAL to quarantine that a compute may truncate and no peer knows to be committed ("The last copy stays" in
@@ -56,7 +56,7 @@ const CONTRADICTED = 'a peer has other WAL in place of the end of this replica: 
 async function judge({ http }: Options, tails: readonly Tail[], peerUrls: readonly string[], signal: AbortSignal) {
   if (tails.length === 0) return [];
   const clients = peerUrls.map((url) => new RestoringPeerClient({ http, url }));
-  using deadline = startDeadline(PEERS_TIMEOUT_MS, 'the response of a peer', signal);
+  using deadline = startDeadline(TAILS_TIMEOUT_MS, 'the response of a peer', signal);
   const judged = await mapBounded(tails, CONCURRENCY, async (tail): Promise<Tail & { state: TailState }> => {
     const asked = clients.map((client) => askReplica({ client }, tail.id, deadline.signal).catch(() => undefined));
     const peers = (await Promise.all(asked)).flatMap((answer) => (answer?.kind === 'Status' ? answer.status : []));

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
+import { LAST_COPY_HISTORIES } from './last-copy.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import { ONE_NODE_HISTORIES } from './one-node.ts';
@@ -335,5 +336,6 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...REMOTE_WAL_HISTORIES,
   ...ONE_NODE_HISTORIES,
   ...ROLLBACK_HISTORIES,
+  ...LAST_COPY_HISTORIES,
   ...STUCK_PAGESERVER_HISTORIES,
 };

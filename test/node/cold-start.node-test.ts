@@ -90,7 +90,7 @@ test('a cold start with an empty disk: the pods wait for the operator, and all h
 
 test('with MutatingAdmissionPolicy, the pods start and refill an empty disk without any operator', async () => {
   await switchPolicies('on');
-  // A running operator looks for the new API only every quarter of an hour.
+  // A running operator looks for the new API only once an hour.
   await run(`kubectl rollout restart ${OPERATOR}; kubectl rollout status ${OPERATOR} --timeout=5m`);
   await expect.poll(() => status('protection.injection.by'), SLOW).toBe('Policy');
   await shutDown(2);

@@ -1,5 +1,4 @@
 import { podMarks } from '../../api/protection.ts';
-import { remembered } from '../../base/remembered.ts';
 import type { Pod } from './pod.ts';
 import { withoutInjection } from './restore-container.ts';
 import type { Workload } from './workloads.ts';
@@ -10,9 +9,7 @@ const CONTROLLER_LABEL =
 const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
 
 /** The pod that would be sent to the API server in this one's place. Without a workload it is taken to be the same again. */
-export const successorOf = remembered(findSuccessor);
-
-function findSuccessor(pod: Pod, workload: Workload | undefined): Pod {
+export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
   const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;
   const common = {
     name,

@@ -5,14 +5,20 @@ import type { ObjectName, OwnerReference } from '../../kube/object.ts';
 import { unlessForbidden } from '../api-calls.ts';
 import type { Evidence, Registration } from '../findings/evidence.ts';
 import { hasPolicyMatched } from '../proofs/rehearsals.ts';
-import { FALLBACK_RECHECK_MS, Recent, SLOW_RECHECK_MS } from '../recent.ts';
+import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import { attempt, type Round } from '../round.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import type { Watches } from '../watches.ts';
 import { findPolicyVersion, writePolicy } from './admission-policy.ts';
 import { HeldWorkloads } from './held-workloads.ts';
-import { readConfigurationOwner } from './installation-owner.ts';
-import { CONFIGURATIONS, register, type Route, type WebhookEndpoint, type WebhookEntries } from './registration.ts';
+import { readConfigurationOwner } from '../webhook/installation-owner.ts';
+import {
+  CONFIGURATIONS,
+  register,
+  type Route,
+  type WebhookEndpoint,
+  type WebhookEntries,
+} from '../webhook/registration.ts';
 import { planStandingInjections, type StandingInjections } from './standing-injection.ts';
 
 export interface RegistrarOptions extends WakeUps {
@@ -23,6 +29,9 @@ export interface RegistrarOptions extends WakeUps {
 
 /** What came of the last attempt to register each entry of the webhook that is wanted. */
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
+
+/** Only an upgrade of Kubernetes changes whether it has policies, and in which version. */
+const POLICY_RECHECK_MS = 60 * 60_000;
 
 /** Tells the API server what to do with one cluster's pods: when to call the webhook, and what to add without it. */
 export class Registrar {
@@ -50,7 +59,7 @@ export class Registrar {
     if (webhook === undefined) return undefined;
     const input = [budgets?.own?.metadata.uid, mayChange, registration?.isRegistered];
     const read = () => readConfigurationOwner(client, webhook, signal);
-    return (await this.recent.owner.get(input, FALLBACK_RECHECK_MS, read)) ?? webhook.namespaceOwner;
+    return (await this.recent.owner.get(input, Infinity, read)) ?? webhook.namespaceOwner;
   }
 
   async register(round: Round, evidence: Evidence, wanted: WebhookEntries) {
@@ -83,12 +92,12 @@ export class Registrar {
     const { client, log } = this.options;
     const write = async () => {
       const find = () => findPolicyVersion(client, signal);
-      const version = await this.recent.version.get(undefined, FALLBACK_RECHECK_MS, find);
+      const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
       // A dry run shows when somebody has deleted it.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
-      await this.recent.policy.get(input, FALLBACK_RECHECK_MS, () =>
+      await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),
       );
     };

@@ -1,7 +1,6 @@
-import * as z from 'zod';
 import { labels, MANAGED_BY } from '../../api/names.ts';
 import { Failure } from '../../base/failure.ts';
-import { parseJson } from '../../base/json.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
@@ -29,19 +28,18 @@ const PLURAL = 'mutatingadmissionpolicies';
 /** Stable in Kubernetes 1.36. The others need a feature gate. */
 const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
 /** A third of what etcd stores. It is enough for about a hundred safekeepers in sets of three. */
-const BYTES_MAX = 512 * 1024;
+const POLICY_BYTES_MAX = 512 * 1024;
 /** The first line of each expression says whose it is. */
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
 const APPLY = { fieldManager: MANAGED_BY, force: true };
-
-const discoverySchema = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
 /** Undefined if the API server has no such policies. */
 export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal: AbortSignal) {
   for (const version of VERSIONS) {
     const text = await unlessMissing(client.text(`/apis/${GROUP}/${version}`, {}, signal));
-    const { resources = [] } = discoverySchema.safeParse(parseJson(text ?? '{}')).data ?? {};
-    if (resources.some(({ name }) => name === PLURAL)) return version;
+    const api = parseJson(text ?? '{}');
+    const resources: unknown[] = isRecord(api) && Array.isArray(api['resources']) ? api['resources'] : [];
+    if (resources.some((each) => isRecord(each) && each['name'] === PLURAL)) return version;
   }
   return undefined;
 }
@@ -64,7 +62,7 @@ export async function writePolicy(
       ? before.filter((each) => each.startsWith(headingOf(cluster, id)))
       : headingOf(cluster, id) + expression,
   );
-  const fits = Buffer.byteLength([...others, ...own].join('')) <= BYTES_MAX;
+  const fits = Buffer.byteLength([...others, ...own].join('')) <= POLICY_BYTES_MAX;
   const expressions = [...others, ...(fits ? own : [])].sort();
   const metadata = { ...at, labels: { [labels.managedBy]: MANAGED_BY }, ownerReferences: [owner] };
   const { resourceVersion } = present?.metadata ?? {};
@@ -86,7 +84,8 @@ export async function writePolicy(
     if (binding?.metadata.ownerReferences?.[0]?.uid !== owner.uid)
       await client.apply(bindings, { metadata, spec: { policyName: at.name } }, APPLY, signal);
   }
-  if (!fits) throw new Failure('TooLarge', `the policy would have more than ${BYTES_MAX} bytes`, { retry: 'never' });
+  if (!fits)
+    throw new Failure('TooLarge', `the policy would have more than ${POLICY_BYTES_MAX} bytes`, { retry: 'never' });
 }
 
 function headingOf({ namespace, name }: Required<ObjectName>, id: number | ''): string {

@@ -11,8 +11,8 @@ import { injectionFor } from '../pods/restore-container.ts';
 import { standingRosterFor } from '../pods/roster.ts';
 import { successorOf } from '../pods/successor.ts';
 import { dryRunName } from '../proofs/dry-run.ts';
-import { BY_POLICY } from './admit.ts';
-import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from './cel.ts';
+import { BY_POLICY } from '../webhook/admit.ts';
+import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '../webhook/cel.ts';
 
 // What the webhook would add to each safekeeper's next pod, as an expression that the API server evaluates while no operator runs.
 
