@@ -81,9 +81,8 @@ function judge(
       const { status } = answer;
       const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
       const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
-      // A compute that refills the only member tells it how far it had come.
-      const hollow =
-        hollowness(status, members.length === 1 ? [status] : peers) ?? regression(status, recorded.get(id));
+      // A compute or the broker has told the replica itself how far it had come. Its peers forget that in a restart.
+      const hollow = hollowness(status, [...peers, status]) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
       if (disk?.kind === 'Missing' && disk.differs) {
@@ -130,7 +129,7 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
 function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): string | undefined {
   const horizon = peers.find((peer) => peer.peerHorizonLsn > status.flushLsn);
   if (horizon !== undefined) {
-    return `its WAL ends at ${formatLsn(status.flushLsn)}, though ${horizon === status ? 'its compute' : 'a peer'} knows that it had reached ${formatLsn(horizon.peerHorizonLsn)}`;
+    return `its WAL ends at ${formatLsn(status.flushLsn)}, though ${horizon === status ? 'its safekeeper' : 'a peer'} knows that it had reached ${formatLsn(horizon.peerHorizonLsn)}`;
   }
   if (status.flushLsn === INVALID_LSN && peers.some((peer) => peer.flushLsn !== INVALID_LSN)) {
     return 'it has no WAL at all, though its peers have';

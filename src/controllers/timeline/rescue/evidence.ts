@@ -3,7 +3,7 @@ import type { SafekeeperId, TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../../domain/lsn.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
-import { answersOf, type ReplicaStatus } from '../../../domain/observation.ts';
+import { answersOf, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
@@ -12,6 +12,7 @@ import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
 import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
+import { readProcess } from '../../access/connection/safekeeper-handle.ts';
 import type { Observed } from '../steps.ts';
 
 // What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
@@ -25,8 +26,15 @@ const TOMBSTONES_KNOWN_MS = 60_000;
 /** The storage controller answers ten requests a second for a tenant. Without a quorum it can begin a move, but not make one. */
 const PLACEMENT_KNOWN_MS = 5 * 60_000;
 
+interface Tombstones {
+  readonly atMs: number;
+  /** An upgrade ends the process that has answered. */
+  readonly process: ProcessStart | undefined;
+  readonly isLasting: Promise<boolean>;
+}
+
 /** By client, so that the timelines of a rescue share one request. */
-const tombstones = new WeakMap<object, { readonly atMs: number; readonly isLasting: Promise<boolean> }>();
+const tombstones = new WeakMap<object, Tombstones>();
 
 /**
  * See `RescueInput.hasLastingTombstones`. The release that gave tombstones a generation also began to refuse a pull with a
@@ -38,11 +46,15 @@ export async function findLastingTombstones(
   signal: AbortSignal,
 ) {
   const nowhere = { tenantId: timeline.tenantId, timelineId: '0'.repeat(32) as TimelineId };
-  const ask = (id: SafekeeperId) => {
+  const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined) return false;
+    // Only a refusal is worth a request for the process.
+    const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
+    const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
-    if (known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS) return known.isLasting;
+    const isRecent = known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS;
+    if (isRecent && (!wasLasting || known.process === process)) return await known.isLasting;
     // A `restore` that responds in its place refuses every pull.
     if (cluster.isWaiting(id)) return false;
     const request = { timeline: nowhere, hosts: [handle.peerUrl], membership: borrowedBy((id + 1n) as SafekeeperId) };
@@ -53,10 +65,10 @@ export async function findLastingTombstones(
         return false;
       },
     );
-    tombstones.set(handle.client, { atMs: clock.monotonicMs(), isLasting });
-    return isLasting;
+    tombstones.set(handle.client, { atMs: clock.monotonicMs(), process, isLasting });
+    return await isLasting;
   };
-  return (await Promise.all(all.map(async (id) => await ask(id)))).includes(true);
+  return (await Promise.all(all.map(ask))).includes(true);
 }
 
 /**
