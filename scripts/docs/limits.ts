@@ -120,7 +120,7 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       ],
       [
         'Size of the admission policy, for all clusters',
-        formatBytes(constant('POLICY_BYTES_MAX')),
+        `${constant('POLICY_BYTES_MAX') / 1024} KiB`,
         'The new pods of a cluster that does not fit depend on the webhook',
       ],
       [

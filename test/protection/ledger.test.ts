@@ -33,7 +33,8 @@ test("a large cluster is protected only once the template's container reads the 
   const set = { spec: { template: before } };
   const patching = { client: { get: async () => set }, view: viewOf([before]), image: 'new' };
   const [command] = await patchCommands(patching as never);
-  const after = jsonPatch.applyPatch(set, JSON.parse(/'(.*)'$/.exec(command!)![1]!)).newDocument.spec.template;
+  const after = jsonPatch.applyPatch(structuredClone(set), JSON.parse(/'(.*)'$/.exec(command!)![1]!)).newDocument.spec
+    .template;
   expect(reasons(after, 501)).toEqual([]);
   expect(reasons(after, 501, [{ type: 'RecordsIncomplete' }])).toEqual(['RecordsIncomplete']);
   const terminated = { message: JSON.stringify({ revision: 1, restored: 0, bytes: 0 }) };

@@ -1,4 +1,4 @@
-import { annotations } from '../../api/names.ts';
+import { annotations, MANAGED_BY } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { commandFor } from './advice.ts';
 import { answer, type Note } from './answer.ts';
@@ -7,7 +7,8 @@ import type { ViewContext } from './view-context.ts';
 /** What can still be said of a cluster that no operator manages. */
 export function answersWithoutOperator(cluster: SafekeeperCluster, context: ViewContext) {
   const { spec, status } = cluster;
-  const waits = spec.protection?.failurePolicy === 'Fail' && status?.protection?.injection?.by === 'Webhook';
+  const waits =
+    spec.protection?.failurePolicy === 'Fail' && (status?.protection?.injection?.by ?? 'Webhook') === 'Webhook';
   const commits = waits
     ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
     : 'Commits do not depend on the operator.';
@@ -26,7 +27,9 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
 }
 
 function wayOut(cluster: SafekeeperCluster, context: ViewContext): Note[] {
-  const name = cluster.status?.protection?.injection?.webhook;
+  // Releases up to 0.3.0 do not store the name.
+  const usual = cluster.spec.protection?.injectRestore === true ? `${MANAGED_BY}-webhook` : undefined;
+  const name = cluster.status?.protection?.injection?.webhook ?? usual;
   if (name === undefined) return [];
   const retry = {
     kind: 'RetryWorkloads',
