@@ -347,3 +347,17 @@ test('no safekeeper may stop while the pods allow no eviction', () => {
     'yellow No: Stop no safekeeper now: safekeeper 2 has no ready pod.',
   );
 });
+
+test('without an operator the way out names its webhook, and says whether pods wait', () => {
+  const injection = { by: 'Webhook', webhook: 'ours-webhook' } as const;
+  const scene = withStatus(healthy(1), { protection: { ...NOTHING_YET, injection } });
+  const protection = { injectRestore: true, failurePolicy: 'Fail' } as const;
+  const cluster = { ...scene.cluster, spec: { ...scene.cluster.spec, protection } };
+  const overview = { ...dataOf(scene).overview, notices: [absentNotice()] };
+  const { commits, todo } = viewCluster(cluster, overview, viewContext()).answers;
+  expect(commits.notes[0]?.text).toContain('gets no new pod');
+  expect(todo.notes.slice(1).map(({ command }) => command)).toEqual([
+    'kubectl delete mutatingwebhookconfiguration ours-webhook',
+    expect.stringMatching(/^kubectl annotate --overwrite sts,rs --all .*safekeeper.dev\/retry=/),
+  ]);
+});
