@@ -203,11 +203,6 @@ spec:
         - name: safekeeper-operator
           projected:
             sources:
-              - downwardAPI:
-                  items:
-                    - path: roster
-                      fieldRef:
-                        fieldPath: metadata.annotations['safekeeper.dev/roster']
               # The operator's record of every timeline.
               - configMap: { name: safekeeper-operator-ledger-0, optional: true }
               - configMap: { name: safekeeper-operator-ledger-1, optional: true }
@@ -226,6 +221,12 @@ spec:
               - configMap: { name: safekeeper-operator-ledger-14, optional: true }
               - configMap: { name: safekeeper-operator-ledger-15, optional: true }
               - configMap: { name: safekeeper-operator-ledger-16, optional: true }
+              # Last, so that no key of a ConfigMap replaces it.
+              - downwardAPI:
+                  items:
+                    - path: roster
+                      fieldRef:
+                        fieldPath: metadata.annotations['safekeeper.dev/roster']
   volumeClaimTemplates:
     - metadata:
         name: data

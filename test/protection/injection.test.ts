@@ -122,10 +122,11 @@ test('credentials are optional mounts, and peers behind TLS keep their names', (
   const { created, roster } = create(view, pod(1));
   expect(created.spec.volumes?.at(-1)?.projected).toMatchObject({
     sources: [
-      {},
+      // First, so that none of their keys replaces a file of the others.
+      ...LEDGER_SOURCES,
+      { downwardAPI: {} },
       { secret: { name: 'jwt', optional: true } },
       { configMap: { name: 'ca', optional: true } },
-      ...LEDGER_SOURCES,
     ],
   });
   expect(roster?.peers[0]).toMatchObject({ url: 'https://sk-1.sk:7676', ip: '10.0.0.2' });

@@ -119,7 +119,7 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
   const path = `${root}/spec/volumes/${spec.volumes?.indexOf(volume)}`;
   return [
     { op: 'test', path: `${path}/name`, value: name },
-    { op: 'replace', path, value: { name, projected: { ...projected, sources: [...own, ...LEDGER_SOURCES] } } },
+    { op: 'replace', path, value: { name, projected: { ...projected, sources: [...LEDGER_SOURCES, ...own] } } },
   ];
 }
 

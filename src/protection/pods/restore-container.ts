@@ -18,7 +18,10 @@ export interface Injection {
 
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
-/** Optional, because a small cluster has only the first, and no pod may wait for the operator. */
+/**
+ * Optional, because a small cluster has only the first, and no pod may wait for the operator. They come first in the volume: of two
+ * sources with the same key the later one wins, and whoever writes a ConfigMap must not replace the roster.
+ */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
 export const NEON_USER = 1000;
@@ -65,7 +68,7 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
   const roster = { path: 'roster', fieldRef: { fieldPath: `metadata.annotations['${podMarks.roster}']` } };
-  const sources = [{ downwardAPI: { items: [roster] } }, ...credentials.map(({ source }) => source), ...LEDGER_SOURCES];
+  const sources = [...LEDGER_SOURCES, { downwardAPI: { items: [roster] } }, ...credentials.map(({ source }) => source)];
   const isNew = (secret: { readonly name: string }) =>
     pod.spec.imagePullSecrets?.some((each) => each.name === secret.name) !== true;
   const imagePullSecrets = protection?.imagePullSecrets?.filter(isNew) ?? [];
