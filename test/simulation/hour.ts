@@ -12,7 +12,8 @@ import { World } from './world.ts';
 
 // The real controllers and `restore` in the worst hour, beside a pageserver.
 
-export const TYPICAL = { isProtected: true, source: 'Pods', timelines: 2 } as const;
+/** With `Ignore`, pods that start while no operator runs lack `restore`. That is the harder case, and the API's default. */
+export const TYPICAL = { isProtected: true, failurePolicy: 'Ignore', source: 'Pods', timelines: 2 } as const;
 
 export class Hour {
   readonly world: World;

@@ -95,7 +95,7 @@ test.each([
   ['stays NotReady', false],
   ['is deleted', true],
 ])('a node dies and %s: three replicas within a minute after the delay', async (_, isDeleted) => {
-  await onNodes(ON, async (world, nodes) => {
+  await onNodes({ ...ON, failurePolicy: 'Ignore' }, async (world, nodes) => {
     nodes.fail('node-3', 'Off');
     if (isDeleted) nodes.deleteObject('node-3');
     await world.pass(DELAY_S);
@@ -364,7 +364,7 @@ test('the successor waits for an autoscaler, and meanwhile other pods start with
     nodes.startAutoscaler();
     await expectHealed(world, 200);
   };
-  await onNodes(ON, script, 0);
+  await onNodes(ON, script, 0, { failurePolicy: 'Ignore' });
 });
 
 test('a node that keeps coming back without its disk does not start the delay anew', async () => {

@@ -62,7 +62,7 @@ test.each(SEEDS)(
 );
 
 test('a pod that returns ready but empty while the operator is down lets no other one go', async () => {
-  await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
+  await scenario({ ...PROTECTED, failurePolicy: 'Ignore', busy: 0 }, async (world, referee) => {
     const [first, second] = world.inService;
     world.operator.kill();
     expect(world.protection!.evict(first!, false)).toBe(true);
@@ -241,7 +241,7 @@ test.each([
 ] as const)(
   'with %s no pod is restarted for restore, and a protected cluster stops being so',
   async (obstacle, reason) => {
-    await scenario(PROTECTED, async (world) => {
+    await scenario({ ...PROTECTED, failurePolicy: 'Ignore' }, async (world) => {
       const [kept, { obstacles }] = [watchDisruptions(world), world.protection!];
       obstacles[obstacle] = true;
       world.resources.edit({ protection: { restartPods: true } });

@@ -34,10 +34,10 @@ test('every answer has its state, and a member that was not read is Unknown', ()
   expect(states(observe({ 1: UNCLEAR }))).toEqual(['Unknown', 'Unknown', 'Unknown', 'Unknown', 'Unknown']);
 });
 
-test('a replica is hollow that has less than a peer knows that everybody had', () => {
+test('a replica is hollow that has less than it or a peer knows that everybody had', () => {
   expect(first({ flushLsn: 100 }, { 2: present({ peerHorizonLsn: 100 }) })).toBe('Present');
   expect(first({ flushLsn: 100 }, { 2: present({ peerHorizonLsn: 101 }) })).toBe('Hollow');
-  expect(first({ flushLsn: 100, peerHorizonLsn: 101 })).toBe('Present');
+  expect(first({ flushLsn: 100, peerHorizonLsn: 101 })).toBe('Hollow');
   expect(first({ flushLsn: 0 }, { 2: present() })).toBe('Hollow');
   expect(first({ flushLsn: 0 }, { 2: present({ flushLsn: 0 }) })).toBe('Present');
   expect(first({ flushLsn: 0 }, { 2: present({ flushLsn: 0 }), 3: present() })).toBe('Hollow');
