@@ -6,10 +6,13 @@ import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge, SCAN_S } from './knowledge.ts';
 import { LastCopies } from './last-copy.ts';
 import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
+import { Removals } from './removals.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
+import { Seals } from './seals.ts';
 import { hasDiskFromBeforeSeeds, hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
+import { UnfencedCopies } from './unfenced.ts';
 
 const INTERVAL_MS = 2_000;
 /** From the return of the operator until the pods that have waited for it are created. */
@@ -25,6 +28,8 @@ export class Referee {
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
   private readonly reports: Reports;
+  private readonly removals: Removals;
+  private readonly unfenced: UnfencedCopies;
   private wasWipedUnderPod = false;
   private rescueChecks: RescueChecks | undefined;
 
@@ -35,6 +40,8 @@ export class Referee {
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
     this.reports = new Reports(world, this.knowledge);
+    this.removals = new Removals(world, this.knowledge);
+    this.unfenced = new UnfencedCopies(world);
     if (world.nodes) world.nodes.lacksWal = (safekeeper) => this.reports.lacksWal(safekeeper);
     if (world.nodes) world.nodes.isWatched = () => this.knowledge.seconds('watching') > SCAN_S;
     this.subscribe();
@@ -97,6 +104,8 @@ export class Referee {
     this.knowledge.update();
     this.checkStarts();
     this.safety.update();
+    this.removals.update();
+    this.findings.add(this.unfenced.check());
     this.advice.check();
     this.findings.add(this.rescues?.check() ?? []);
     if (this.rescues) this.findings.add(checkForks(this.world, this.knowledge));
@@ -113,7 +122,7 @@ export class Referee {
     const { protection, setup, neon } = this.world;
     if (protection === undefined) return;
     const isClean = () => !this.wasWipedUnderPod && neon.timelines.every(({ hasEverForked }) => !hasEverForked);
-    if (isRecommended(setup) && !this.isGuarded && isClean() && protection.guardsAllStarts)
+    if (isRecommended(setup) && !this.isGuarded && isClean() && protection.haveAllPodsRestore)
       this.findings.barred.add('No vote without history');
     const { refused, stopped } = protection.controller;
     const waits =
@@ -127,6 +136,14 @@ export class Referee {
     const { neon, network, kubernetes } = this.world;
     const lastCopies = new LastCopies(this.world);
     neon.on('truncation', (...where) => findings.add(lastCopies.ofTruncation(...where)));
+    const seals = new Seals(this.world);
+    neon.on('restored', (safekeeper, heard) => findings.add(seals.ofRestoredStart(safekeeper, heard)));
+    neon.on('copy', (copy) => this.unfenced.note(copy));
+    neon.on('deletion', (safekeeper) => findings.add(this.removals.ofDeletion(safekeeper)));
+    neon.on('disruption', (safekeeper) => findings.add(this.removals.ofDisruption(safekeeper)));
+    neon.on('unguardedStart', ({ id }) => {
+      if (this.isGuarded) findings.add([{ kind: 'a pod starts without restore', detail: `safekeeper ${id}` }]);
+    });
     neon.on('wipeUnderPod', () => {
       this.wasWipedUnderPod = true;
       findings.barred.clear();

@@ -205,7 +205,7 @@ export class Safety {
     };
   }
 
-  private premisesOf({ by, timeline, recipient }: Copy): Premises {
+  private premisesOf({ by, timeline, recipient, replica }: Copy): Premises {
     const { world, knowledge } = this;
     const known = knowledge.commitsKnownTo(by, timeline);
     const others = allOf(timeline.membership).filter((id) => id !== recipient.id);
@@ -216,8 +216,10 @@ export class Safety {
       const log = world.neon.safekeeper(id).replica(timeline)?.log ?? EMPTY_LOG;
       return hasGoneBack(world, timeline, id) && log.end >= Number(hasWal) && !exposes(known, id, log);
     };
+    // Whichever member has shown a commit, a majority had it.
+    const lacksKnownCommit = [...known.keys()].some((id) => exposes(known, id, replica.log));
     return {
-      'A rollback shows': !others.some(isHidden),
+      'A rollback shows': lacksKnownCommit || !others.some(isHidden),
       'Members were seen':
         knowledge.knowsMembers(timeline) && !(by === 'restore' && knowledge.misleadsRestore(timeline)),
     };

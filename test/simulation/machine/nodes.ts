@@ -208,7 +208,7 @@ export class Nodes {
     if (plural === CLAIMS) this.judgeDeletion(neon.safekeeper(Number(id)));
     const isAtOnce = plural === 'pods' && (gracePeriodSeconds === 0 || !(object as unknown as Pod).spec.nodeName);
     if (plural === 'pods' && !this.faults.has(this.hostOf(neon.safekeeper(Number(id)))))
-      neon.emit('disruption', neon.safekeeper(Number(id)));
+      for (const event of ['disruption', 'deletion'] as const) neon.emit(event, neon.safekeeper(Number(id)));
     if (isAtOnce) kubernetes.delete('pods', object.metadata.name);
     else this.terminate(plural!, object.metadata.name);
     this.note(`DELETE ${plural}`);

@@ -36,6 +36,8 @@ interface Events {
   pod: [];
   /** A drain, a guarded rollout or the operator is about to take a protected pod away. */
   disruption: [Safekeeper];
+  /** The product, or a person on its advice, asks the API server for that. */
+  deletion: [Safekeeper];
   fence: [Timeline, term: number];
   copy: [Copy];
   /** `restore` begins to copy committed WAL before its fence. */

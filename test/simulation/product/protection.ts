@@ -63,10 +63,9 @@ export class Protection {
     return this.world.operator.isRunning && !this.obstacles.blocksWebhook;
   }
 
-  /** Whether every pod has `restore`, and no new one is created without it. */
-  get guardsAllStarts(): boolean {
+  get haveAllPodsRestore(): boolean {
     const hasRestore = (each: Safekeeper) => findRestore(this.podOf(each) ?? ({ spec: {} } as Pod)) !== undefined;
-    return this.world.inService.every(hasRestore) && this.failingConditions('inject').some(isAboutRestore);
+    return this.world.inService.every(hasRestore);
   }
 
   get outdated(): Safekeeper[] {
@@ -208,8 +207,8 @@ export class Protection {
       .flatMap(({ matchConditions = [] }) => matchConditions.map(({ expression }) => expression));
   }
 
-  /** An eviction that passes the webhook first. */
-  async drain(safekeeper: Safekeeper, keepsDisk = true): Promise<boolean> {
+  /** An eviction that passes the webhook first, and then others that take `admissionS`. */
+  async drain(safekeeper: Safekeeper, keepsDisk = true, admissionS = 0): Promise<boolean> {
     const { kubernetes, time } = this.world;
     const view = this.viewOfWebhook('evict');
     const mergePatch = async (_type: unknown, { name }: ObjectName, patch: object) => {
@@ -221,6 +220,7 @@ export class Protection {
     const eviction = { pod: `safekeeper-${safekeeper.id}`, isDryRun: false, nowMs: time.wallMs };
     if (view === undefined && this.needsWebhook('evict', eviction.pod)) return false;
     const objection = view && (await reviewEviction({ mergePatch }, view, eviction, new AbortController().signal));
+    if (admissionS > 0) await this.world.pass(admissionS);
     return objection === undefined && this.evict(safekeeper, keepsDisk);
   }
 
@@ -262,6 +262,7 @@ export class Protection {
     const { uid, resourceVersion } = this.podOf(safekeeper)?.metadata ?? {};
     const wanted = { resourceVersion, ...(sent.deleteOptions ?? sent).preconditions };
     if (wanted.uid !== uid || wanted.resourceVersion !== resourceVersion) return json({ reason: 'Conflict' }, 409);
+    neon.emit('deletion', safekeeper);
     if (isEviction && this.viewOfWebhook('evict'))
       return this.drain(safekeeper).then((isGone) => json({}, isGone ? 201 : 429));
     if (isEviction) return json({}, this.evict(safekeeper) ? 201 : 429);
