@@ -3,12 +3,15 @@ import { randomSetup, type Setup, TYPICAL_SETUP } from './setup.ts';
 import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
 import { LASTING_ACTIONS } from './steps/lasting.ts';
+import { LOST_QUORUM_ACTIONS } from './steps/lost-quorums.ts';
 import { MACHINE_ACTIONS } from './steps/machines.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
 import { NODE_ACTIONS } from './steps/nodes.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
+import { REMOVAL_ACTIONS } from './steps/removals.ts';
 import { RESCUE_ACTIONS } from './steps/rescues.ts';
 import { SETTING_ACTIONS } from './steps/settings.ts';
+import { SEVERAL_DISK_ACTIONS } from './steps/several-disks.ts';
 import { SHUTDOWN_ACTIONS } from './steps/shutdown.ts';
 import { WORKLOAD_ACTIONS } from './steps/workload.ts';
 
@@ -25,7 +28,14 @@ const COMMON_ACTIONS = {
   ...RESCUE_ACTIONS,
 };
 
-export const ACTIONS = { ...COMMON_ACTIONS, ...LASTING_ACTIONS, ...SHUTDOWN_ACTIONS };
+export const ACTIONS = {
+  ...COMMON_ACTIONS,
+  ...LASTING_ACTIONS,
+  ...SHUTDOWN_ACTIONS,
+  ...LOST_QUORUM_ACTIONS,
+  ...SEVERAL_DISK_ACTIONS,
+  ...REMOVAL_ACTIONS,
+};
 
 /** `advice`: the person follows one piece of it, while the outages last. */
 export type Kind = keyof typeof ACTIONS | 'advice';
@@ -103,6 +113,9 @@ interface Complication extends Pick<Ingredient, 'chance' | 'suits' | 'setup'> {
 }
 
 const hasNodes = ({ nodes }: Setup) => nodes !== 'None';
+const hasPageserver = ({ pageserver }: Setup) => pageserver;
+const hasThreePods = ({ isProtected, safekeepers, volume }: Setup) =>
+  isProtected && safekeepers === 3 && volume === 'Claim';
 
 const COMPLICATIONS: Readonly<Record<string, Complication>> = {
   deadNodes: {
@@ -143,6 +156,37 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
   },
   coldStart: { chance: 0.15, steps: () => ['coldStart'] },
   wipeUnderPod: { chance: 0.03, suits: ({ isProtected }) => isProtected, steps: () => ['wipeUnderPod'] },
+  lateDecision: { chance: 0.09, suits: hasPageserver, steps: () => ['loseQuorum', 'decideLate'] },
+  shortWake: { chance: 0.08, suits: hasPageserver, setup: () => ({ autoRescue: true }), steps: () => ['wakeAndDie'] },
+  // Elsewhere `restore` keeps a compute from the old disks.
+  staleUploads: {
+    chance: 0.25,
+    suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
+    setup: () => ({ remoteWal: true }),
+    steps: () => ['goBackBehindUploads', 'advice', 'rescue', 'calm', 'loseQuorum'],
+  },
+  absentSurvivor: {
+    chance: 0.05,
+    suits: hasThreePods,
+    setup: (random) => (random.chance(0.75) ? { generations: 'OnSafekeepers', oldSafekeepers: false } : {}),
+    steps: () => ['wipeWhileOneIsAway'],
+  },
+  sharedDamage: { chance: 0.07, suits: hasThreePods, steps: () => ['damageSeveral'] },
+  laggard: { chance: 0.04, suits: ({ safekeepers }) => safekeepers >= 3, steps: () => ['rollBackBesideLaggard'] },
+  powerCut: {
+    chance: 0.08,
+    suits: (setup) => hasThreePods(setup) && !hasNodes(setup),
+    setup: (random) => ({ timelines: 3, ...(random.chance(0.7) && { volume: 'EmptyDir', heedsCheck: true }) }),
+    steps: () => ['corruptSeveral', 'advice', 'repairUnasked'],
+  },
+  cordonedRollout: { chance: 0.22, suits: hasNodes, steps: () => ['cordon', 'rollOut', 'calm'] },
+  drains: { chance: 0.04, suits: hasThreePods, steps: () => ['drainsOverlap'] },
+  unguardedColdStart: {
+    chance: 0.14,
+    suits: (setup) => hasThreePods(setup) && setup.pageserver && setup.busy > 0,
+    setup: (random) => (random.chance(0.8) ? { failurePolicy: 'Ignore', hasPolicies: false } : {}),
+    steps: () => ['coldStartWithoutLastCommits'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

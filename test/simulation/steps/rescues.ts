@@ -11,9 +11,7 @@ const PLAN_S = 60;
 export const RESCUE_ACTIONS = {
   async rescue(world, { pick }) {
     if (world.pageserver === undefined) return;
-    await world.pass(15);
-    await world.within(PLAN_S, () => withPlans(world).length > 0 || world.resources.saysSafe);
-    const plans = withPlans(world);
+    const plans = await awaitPlans(world);
     return agreeTo(world, pick([plans, plans, plans.slice(0, 1)]));
   },
 
@@ -42,6 +40,12 @@ export const RESCUE_ACTIONS = {
     return `the pageserver ${pageserver.isDown ? 'is cut off' : pageserver.takesNoWal ? 'takes no WAL' : 'is back'}`;
   },
 } satisfies Actions;
+
+export async function awaitPlans(world: World): Promise<Timeline[]> {
+  await world.pass(15);
+  await world.within(PLAN_S, () => withPlans(world).length > 0 || world.resources.saysSafe);
+  return withPlans(world);
+}
 
 /** Timelines whose plan waits for a person. */
 export function withPlans(world: World): Timeline[] {

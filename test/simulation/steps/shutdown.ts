@@ -6,26 +6,22 @@ import { shuffle } from './machines.ts';
 export const SHUTDOWN_ACTIONS = {
   /** The whole cluster is stopped in order and started again, so every pod is a new one, and often comes before the operator. */
   async coldStart(world, { safekeeper, pick }) {
-    const { neon, operator, pageserver } = world;
-    const busy = neon.liveTimelines.filter(({ compute }) => compute);
     const [first, ...others] = shuffle(world.inService, pick);
-    const goesFirst = pick([true, false]);
-    if (goesFirst) operator.kill();
-    stop(world, first!);
-    await world.pass(pick([0, 15]));
-    for (const timeline of busy) timeline.compute = undefined;
-    if (pageserver?.isDown === false) Object.assign(pageserver, { isDown: true }).crash();
-    for (const each of others) stop(world, each);
-    await world.pass(pick([0, 10]));
-    operator.kill();
-    neon.emit('fault');
-    await world.pass(pick([30, 120]));
+    const startOthers = await stopAll(world, pick, first!, others, [0, 15]);
     const disk = pick(['empty', 'empty', 'intact']);
-    const returns = await startAll(world, pick, disk === 'empty' ? safekeeper : undefined, () => {
-      if (pageserver?.isDown) pageserver.start();
-      for (const timeline of busy) if (timeline.compute === undefined) neon.startCompute(timeline);
-    });
+    const wiped = disk === 'empty' ? safekeeper : undefined;
+    const returns = await startAll(world, pick, wiped, pick(world.inService), startOthers);
     return `all is stopped in order, safekeeper ${first!.id} first; disk ${safekeeper.id} is ${disk}; back are ${returns}`;
+  },
+
+  /** The same in the worst order: of those that have the last commits one loses its disk, and one comes late. */
+  async coldStartWithoutLastCommits(world, { pick }) {
+    const [first, ...others] = shuffle(world.inService, pick);
+    const [wiped, late] = others;
+    if (late === undefined) return;
+    const startOthers = await stopAll(world, pick, first!, others, [5, 15, 40]);
+    const returns = await startAll(world, pick, wiped, late, startOthers);
+    return `all is stopped in order, safekeeper ${first!.id} first; disk ${wiped!.id} is empty; back are ${returns}`;
   },
 
   /** No init container runs then. */
@@ -41,13 +37,44 @@ function stop(world: World, safekeeper: Safekeeper): void {
   world.deletePod(safekeeper);
 }
 
-async function startAll(world: World, pick: Target['pick'], wiped: Safekeeper | undefined, startOthers: () => void) {
+/** Computes write for one of `leadsS` after the first safekeeper has stopped. Returns what starts them and the pageserver again. */
+async function stopAll(
+  world: World,
+  pick: Target['pick'],
+  first: Safekeeper,
+  others: readonly Safekeeper[],
+  leadsS: readonly number[],
+) {
+  const { neon, operator, pageserver } = world;
+  const busy = neon.liveTimelines.filter(({ compute }) => compute);
+  if (pick([true, false])) operator.kill();
+  stop(world, first);
+  await world.pass(pick(leadsS));
+  for (const timeline of busy) timeline.compute = undefined;
+  if (pageserver?.isDown === false) Object.assign(pageserver, { isDown: true }).crash();
+  for (const each of others) stop(world, each);
+  await world.pass(pick([0, 10]));
+  operator.kill();
+  neon.emit('fault');
+  await world.pass(pick([30, 120]));
+  return () => {
+    if (pageserver?.isDown) pageserver.start();
+    for (const timeline of busy) if (timeline.compute === undefined) neon.startCompute(timeline);
+  };
+}
+
+async function startAll(
+  world: World,
+  pick: Target['pick'],
+  wiped: Safekeeper | undefined,
+  late: Safekeeper,
+  startOthers: () => void,
+) {
   const { operator, protection } = world;
   const start = (each: Safekeeper) => {
     protection?.controller.stopped.delete(each);
     world.restart(each, each === wiped ? new Map() : each.disk);
   };
-  const late = pick(world.inService);
   const parts = [
     { name: `all but safekeeper ${late.id}`, start: () => world.inService.filter((each) => each !== late).map(start) },
     { name: 'pageserver and computes', start: startOthers },

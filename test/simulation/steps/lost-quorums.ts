@@ -1,0 +1,89 @@
+import { annotations } from '../../../src/api/names.ts';
+import { ROUND_S } from '../checks/record.ts';
+import { rescueOf } from '../checks/truth.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+import type { Actions, Target } from './action.ts';
+import { shuffle } from './machines.ts';
+import { awaitPlans } from './rescues.ts';
+
+const SEGMENT_RECORDS = 256;
+
+/** Losses after which the obvious rescue is the wrong one. They need `pageserver` in the set-up. */
+export const LOST_QUORUM_ACTIONS = {
+  loseQuorum(world, { pick }) {
+    for (const timeline of world.neon.liveTimelines) timeline.compute = undefined;
+    return `the computes stop, and ${wipeMajority(world, pick)}`;
+  },
+
+  /** A decision waits for its review, or is pasted into the wrong object. */
+  async decideLate(world, { pick }) {
+    const { pageserver, resources } = world;
+    const plans = (await awaitPlans(world)).filter((each) => rescueOf(world, each)!.absent.length === 0);
+    const read = pick(plans);
+    if (pageserver === undefined || read === undefined) return;
+    const { decision, survivor } = rescueOf(world, read)!;
+    const meanwhile = pick(['the pageserver has crashed', 'the best disk is lost', 'both', 'both', 'nothing']);
+    if (['the pageserver has crashed', 'both'].includes(meanwhile)) pageserver.crash();
+    if (['the best disk is lost', 'both'].includes(meanwhile) && survivor) world.wipe(world.neon.safekeeper(survivor));
+    world.neon.emit('fault');
+    await world.pass(pick([0, 20, 90, 90]));
+    const written = pick([read, pick(plans)]);
+    if (resources.objectOf(written) === undefined) return `nobody decides; meanwhile: ${meanwhile}`;
+    resources.annotate(written, annotations.rescue, decision!);
+    return `the decision for ${read.name} is written to ${written.name}; meanwhile: ${meanwhile}`;
+  },
+
+  /** A compute that was scaled to zero writes between two reads of the operator, and then its machine dies. */
+  async wakeAndDie(world, { timeline, pick }) {
+    const { neon, pageserver } = world;
+    if (pageserver?.isDown !== false) return;
+    for (const each of neon.liveTimelines) each.compute = undefined;
+    await world.pass(5);
+    pageserver.upload();
+    await world.pass(ROUND_S + pick([0, 20, 40]));
+    const awakeS = pick([0, 2, 3, 3, 5, 8]);
+    if (awakeS > 0) neon.startCompute(timeline);
+    await world.pass(awakeS);
+    neon.killComputeSilently(timeline);
+    const crashes = pick([true, true, true, false]);
+    if (crashes) pageserver.crash();
+    const losses = wipeMajority(world, pick);
+    return `idle ${timeline.name} is written to for ${awakeS} s; ${crashes ? 'the pageserver crashes, and ' : ''}${losses}`;
+  },
+
+  /** Volumes and pageserver go back together. Remote storage keeps the segments that were written since. */
+  async goBackBehindUploads(world, { timeline, pick }) {
+    const { neon, pageserver, inService } = world;
+    if (pageserver?.isDown !== false) return;
+    if (timeline.compute === undefined) neon.startCompute(timeline);
+    await world.pass(5);
+    pageserver.upload();
+    await world.pass(2);
+    world.backUp();
+    const segmentCount = pick([1, 4, 8, 8]);
+    write(timeline, segmentCount * SEGMENT_RECORDS);
+    await world.pass(pick([5, ROUND_S, ROUND_S, ROUND_S]));
+    for (const each of neon.liveTimelines) each.compute = undefined;
+    pageserver.crash();
+    for (const each of inService) world.deletePod(each);
+    for (const each of inService) world.rollBack(each);
+    neon.emit('fault');
+    neon.startCompute(timeline);
+    await world.pass(pick([5, 20]));
+    if (pick([true, true, false])) timeline.compute = undefined;
+    return `all goes back by ${segmentCount} segments of ${timeline.name}, and a new compute ${timeline.compute ? 'writes' : 'has written'}`;
+  },
+} satisfies Actions;
+
+function write(timeline: Timeline, recordCount: number): void {
+  for (let count = 0; count < recordCount; count++) timeline.compute?.advance();
+}
+
+function wipeMajority(world: World, pick: Target['pick']): string {
+  const all = shuffle(world.inService, pick);
+  const struck = all.slice(0, pick([(all.length >> 1) + 1, all.length, all.length, all.length]));
+  for (const each of struck) world.deletePod(each);
+  for (const each of struck) world.wipe(each);
+  return `safekeepers ${struck.map(({ id }) => id).join()} start with empty disks`;
+}
