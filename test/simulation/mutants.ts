@@ -1,5 +1,6 @@
 import type { Edit } from './bundle.ts';
 import type { Kind } from './history.ts';
+import { isRecommended } from './recommended.ts';
 import type { Setup } from './setup.ts';
 
 /** A rule of docs/internals/safety.md, switched off. */
@@ -21,9 +22,18 @@ function stub(file: string, name: string, result: string): Edit {
   ];
 }
 
+function withoutBlocker(reason: string): Edit {
+  return [
+    'protection/disruptions/gate.ts',
+    'except.includes(purpose)',
+    `reason === '${reason}' || except.includes(purpose)`,
+  ];
+}
+
 const VOTES = 'restore lets a replica vote without its history';
 const TAKEN_AWAY = 'a pod that a timeline needs is taken away';
 const isTypical = ({ isProtected, generations, busy }: Setup) => isProtected && generations === 'None' && busy > 0;
+const dependsOnWebhook = (setup: Setup) => isRecommended(setup) && !setup.hasPolicies;
 
 export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'The witness bound': {
@@ -197,5 +207,80 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     fails: 'a lost replica is not restored',
     needs: ['stop', 'wipe'],
     suits: isTypical,
+  },
+  'The decision binds': {
+    edits: [['domain/rescue/decision.ts', "return 'Void';", ';']],
+    fails: 'a rescue begins without a decision',
+    needs: ['decideLate'],
+    suits: ({ autoRescue }) => !autoRescue,
+  },
+  'The pageserver has run since the last read': {
+    edits: [['domain/rescue/last-commits.ts', 'pageserverStartedMs < lastRead.atMs', 'true']],
+    fails: 'autoRescue gives up commits',
+    needs: ['wakeAndDie'],
+  },
+  'Replaced segments are left out': {
+    edits: [['domain/rescue/remote-history.ts', 'replacedBytes > 0n || replacedEndLsn !== undefined', 'false']],
+    fails: 'the pageserver takes another history',
+    needs: ['goBackBehindUploads'],
+    suits: ({ generations }) => generations === 'None',
+  },
+  'A missing timeline with generations is sealed': {
+    edits: [['domain/start/start-rule.ts', 'return isManaged && (others.length', 'return false && (others.length']],
+    fails: 'acknowledged commits are lost',
+    needs: ['wipeWhileOneIsAway'],
+    suits: ({ generations }) => generations === 'OnSafekeepers',
+  },
+  'An irreplaceable replica is not sealed': {
+    edits: [['domain/start/start-rule.ts', 'isManaged && canBeReplaced', 'isManaged']],
+    fails: 'restore seals an honest replica that nothing can replace',
+    needs: ['damageSeveral'],
+  },
+  'Two that lack a commit are hollow': {
+    edits: [['domain/replicas/baseline.ts', 'behind.length < witnessBound(voters.length)', 'true']],
+    fails: 'a copy lacks commits',
+    needs: ['rollBackBesideLaggard'],
+  },
+  'The lower id copies first': {
+    edits: [['domain/recovery/unfenced-copy.ts', 'first !== undefined', 'false']],
+    fails: 'copies without a fence can outvote their donor',
+    needs: ['wipeTwo'],
+    suits: isTypical,
+  },
+  'A needed disk stays': {
+    edits: [withoutBlocker('DiskNeeded')],
+    fails: 'a disk that a timeline needs goes with its pod',
+    needs: ['corruptSeveral', 'repairUnasked'],
+    suits: ({ volume }) => volume !== 'Claim',
+  },
+  'No pod is stranded': {
+    edits: [withoutBlocker('Stranded')],
+    fails: 'a pod is taken away whose successor gets no node',
+    needs: ['cordon', 'rollOut'],
+    suits: ({ nodes }) => nodes !== 'None',
+  },
+  // Both the gate's `RestartUnderWay` and `takeTurn` ask this, and either is enough.
+  'One restart at a time': {
+    edits: [['protection/disruptions/turn.ts', "granted.includes(each.metadata.uid ?? '')", 'false']],
+    fails: 'two pods are taken away at once',
+    needs: ['drainsOverlap'],
+  },
+  'The last copy stays': {
+    edits: [stub('start/tail', 'judgeTail', "'Committed'")],
+    fails: 'the last copy of commits is overwritten',
+    needs: ['coldStartWithoutLastCommits'],
+    suits: ({ failurePolicy, hasPolicies }) => failurePolicy === 'Ignore' && !hasPolicies,
+  },
+  'Refused pods are woken': {
+    edits: [['protection/new-pods/held-workloads.ts', 'if (nowMs >= this.untilMs) return;', 'return;']],
+    fails: 'a pod does not follow the operator',
+    needs: ['coldStart'],
+    suits: dependsOnWebhook,
+  },
+  'No start without restore': {
+    edits: [['protection/webhook/registration.ts', "failurePolicy === 'Fail' ?", 'false ?']],
+    fails: 'a pod starts without restore',
+    needs: ['coldStart'],
+    suits: dependsOnWebhook,
   },
 };
