@@ -56,7 +56,7 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   },
   controllers: {
     folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'recovery', 'api', 'kube', 'protection'],
-    packages: ['lru-cache'],
+    packages: ['lru-cache', '@node-rs/crc32'],
   },
   protection: {
     folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'api', 'kube'],

@@ -29,14 +29,19 @@ export const JOURNAL = 0;
 export const SHARD_COUNT = 16;
 export const PAGES = Array.from({ length: SHARD_COUNT + 1 }, (_, page) => page);
 
+// A few bytes of gzip can stand for millions of lines. These limits are several times what fits a ConfigMap otherwise.
 const PAGE_TEXT_BYTES_MAX = 32 * 2 ** 20;
+const PAGE_ENTRIES_MAX = 50_000;
+const HEADER_BYTES_MAX = 2 * 2 ** 20;
+const LINE_BYTES_MAX = 256 * 2 ** 10;
+const LINE = /[^\r\n]+/g;
 const TIMELINE = new RegExp(TIMELINE_FORM.pattern);
 const FILE = /^ledger\.([\w-]+)\.\d+\.gz$/;
 
 const headerSchema = z.object({
   namespace: z.string(),
   shards: z.array(z.int().min(1).max(SHARD_COUNT)).max(SHARD_COUNT),
-  facts: z.array(memberFactsSchema),
+  facts: z.array(z.unknown()).max(PAGE_ENTRIES_MAX).pipe(z.array(memberFactsSchema)),
 });
 
 /** The clusters of a namespace share these names, so that the operator needs no permission for any other ConfigMap. */
@@ -70,11 +75,14 @@ export function decodePage(bytes: Buffer | undefined): Page | undefined {
   if (bytes === undefined) return undefined;
   try {
     const text = gunzipSync(bytes, { maxOutputLength: PAGE_TEXT_BYTES_MAX }).toString('latin1');
-    const [header = '', ...lines] = text.trimEnd().split('\n');
+    const lines = text.matchAll(LINE);
+    const [header = ''] = lines.next().value ?? [];
+    if (header.length > HEADER_BYTES_MAX) return undefined;
     const { namespace, shards, facts } = headerSchema.parse(JSON.parse(header));
     const allMemberFacts = facts.map(parseMemberFacts);
     const entries = new Map<string, LedgerEntry | undefined>();
-    for (const line of lines) {
+    for (const [line] of lines) {
+      if (line.length > LINE_BYTES_MAX || entries.size === PAGE_ENTRIES_MAX) return undefined;
       const [key = '', index = ''] = line.split(' ', 2);
       const memberFacts = allMemberFacts[Number.parseInt(index)];
       if (!TIMELINE.test(key) || (memberFacts === undefined && line !== key)) return undefined;
@@ -85,6 +93,11 @@ export function decodePage(bytes: Buffer | undefined): Page | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** For a journal that cannot be read. A damaged one may have named any shard. Without one, the shards are leftovers. */
+export function standInForJournal(namespace: string, isDamaged: boolean): Page {
+  return { namespace, shards: isDamaged ? PAGES.slice(1) : [], entries: new Map() };
 }
 
 /** A slice would keep the text of its whole page in memory. */

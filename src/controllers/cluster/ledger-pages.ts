@@ -11,6 +11,9 @@ import { unlessGone } from '../timeline/stale-input.ts';
 
 export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergePatch'>;
 
+/** Stakater's Reloader would roll the safekeepers at every write, if their template mounts the ledger. */
+const annotations = { 'reloader.stakater.com/ignore': 'true' };
+
 export function configMapPages(client: LedgerClient, namespace: string, clusterUid: string): PageStore {
   return {
     namespace,
@@ -22,9 +25,10 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
     async write(page, bytes, signal) {
       const at = { namespace, name: configMapName(page) };
       const binaryData = { [fileName(clusterUid, page)]: bytes.toString('base64') };
-      if ((await unlessGone(client.mergePatch(CONFIG_MAPS, at, { binaryData }, signal))) !== undefined) return;
+      const patch = { metadata: { annotations }, binaryData };
+      if ((await unlessGone(client.mergePatch(CONFIG_MAPS, at, patch, signal))) !== undefined) return;
       // RBAC can limit a creation to certain names only if it is an apply.
-      const metadata = { ...at, labels: { [labels.managedBy]: 'safekeeper-operator' } };
+      const metadata = { ...at, annotations, labels: { [labels.managedBy]: 'safekeeper-operator' } };
       const fieldManager = `safekeeper-operator-${clusterUid}`;
       await client.apply(CONFIG_MAPS, { metadata, binaryData }, { fieldManager, force: true }, signal);
     },

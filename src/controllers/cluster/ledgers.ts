@@ -1,7 +1,9 @@
+import { configMapName } from '../../api/ledger.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
 import { isApiError, KubeApiError } from '../../kube/api-error.ts';
 import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { ReconcileResult } from '../../kube/queue/controller.ts';
@@ -17,6 +19,7 @@ export interface LedgersOptions {
   readonly registry: Pick<ClusterRegistry, 'timelinesOf'>;
   readonly isLeading: () => boolean;
   readonly clock: Clock;
+  readonly log: Logger;
 }
 
 interface Open {
@@ -53,8 +56,11 @@ export class Ledgers {
   /** Throws while the ledger cannot be read: without it, replicas that went back could be called safe. */
   async load(cluster: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
     const { metadata } = cluster;
-    const { client, clock } = this.options;
-    const ledger = new Ledger(table, configMapPages(client, metadata.namespace, metadata.uid ?? ''));
+    const { client, clock, log } = this.options;
+    const ledger = new Ledger(table, configMapPages(client, metadata.namespace, metadata.uid ?? ''), (page) => {
+      const fields = { cluster: keyOf(cluster), configMap: configMapName(page) };
+      log.warn(fields, 'A page of the ledger is damaged. It is written again, with what the operator still knows');
+    });
     try {
       await ledger.load(signal);
     } catch (error) {

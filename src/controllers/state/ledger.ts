@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
 import {
   currentEntries,
   decodePage,
@@ -8,6 +8,7 @@ import {
   type LedgerEntry,
   type Page,
   SHARD_COUNT,
+  standInForJournal,
 } from '../../api/ledger.ts';
 import type { TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
@@ -27,6 +28,7 @@ export const JOURNAL_ENTRIES_MAX = 4_000;
 export class Ledger {
   private readonly table: TimelineTable;
   private readonly store: PageStore;
+  private readonly onDamage: (page: number) => void;
   /** Timelines of which the shards have no entry, or an outdated one. */
   private readonly journal = new Set<string>();
   /** Of the pages as they were last read or written. */
@@ -34,9 +36,10 @@ export class Ledger {
   private isJournalStored = true;
   private checkCount = 0;
 
-  constructor(table: TimelineTable, store: PageStore) {
+  constructor(table: TimelineTable, store: PageStore, onDamage: (page: number) => void) {
     this.table = table;
     this.store = store;
+    this.onDamage = onDamage;
   }
 
   get isBehind(): boolean {
@@ -100,13 +103,15 @@ export class Ledger {
     signal: AbortSignal,
   ): Promise<void> {
     const digests = new Map<number, string>();
+    const damaged = new Set<number>();
     const read = async (number: number): Promise<Page | undefined> => {
       const bytes = await this.store.read(number, signal);
       const page = decodePage(bytes);
       if (page !== undefined) digests.set(number, digestOf(bytes));
+      else if (bytes !== undefined) damaged.add(number);
       return page;
     };
-    const journal = (await read(JOURNAL)) ?? { namespace: this.store.namespace, shards: [], entries: new Map() };
+    const journal = (await read(JOURNAL)) ?? standInForJournal(this.store.namespace, damaged.has(JOURNAL));
     const [equal, differing] = [new Set<TimelineRecord>(), [] as string[]];
     const share = memoized(shared<LedgerEntry['memberFacts']>);
     for (const number of [JOURNAL, ...journal.shards]) {
@@ -122,7 +127,8 @@ export class Ledger {
     for (const key of [...journal.entries.keys(), ...differing]) this.journal.add(key);
     this.digests.clear();
     for (const [page, digest] of digests) this.digests.set(page, digest);
-    this.isJournalStored = differing.length === 0 && journal.shards.every((shard) => digests.has(shard));
+    this.isJournalStored = differing.length + damaged.size === 0 && journal.shards.every((shard) => digests.has(shard));
+    for (const page of damaged) this.onDamage(page);
   }
 }
 

@@ -1,7 +1,15 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { clusterUidOf, currentEntries, decodePage, fileName, JOURNAL, type LedgerEntry } from '../../api/ledger.ts';
+import {
+  clusterUidOf,
+  currentEntries,
+  decodePage,
+  fileName,
+  JOURNAL,
+  type LedgerEntry,
+  standInForJournal,
+} from '../../api/ledger.ts';
 import type { Roster } from '../../api/roster.ts';
 
 /** By name. */
@@ -51,12 +59,16 @@ export class MountedLedger {
   }
 
   private parse(uid: string, files: LedgerFiles): LedgerContent {
-    const journal = decodePage(files.get(fileName(uid, JOURNAL)));
-    if (journal === undefined || journal.namespace !== (this.namespace ?? journal.namespace)) return NO_LEDGER;
+    const read = (number: number) => {
+      const page = decodePage(files.get(fileName(uid, number)));
+      return page?.namespace === (this.namespace ?? page?.namespace) ? page : undefined;
+    };
+    const stored = read(JOURNAL);
+    const journal = stored ?? standInForJournal(this.namespace ?? '', files.has(fileName(uid, JOURNAL)));
     const entries = new Map(currentEntries(journal, journal));
-    let isWhole = true;
+    let isWhole = stored !== undefined;
     for (const shard of journal.shards) {
-      const page = decodePage(files.get(fileName(uid, shard)));
+      const page = read(shard);
       if (page === undefined) isWhole = false;
       else for (const [key, entry] of currentEntries(page, journal)) entries.set(key, entry);
     }

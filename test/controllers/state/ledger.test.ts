@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
@@ -16,6 +17,7 @@ const LARGE = JOURNAL_ENTRIES_MAX + 600;
 
 class Pages extends Map<number, Buffer> {
   readonly namespace = 'neon';
+  readonly damaged: number[] = [];
   writes = 0;
   failsAt = -1;
   read = async (page: number) => this.get(page);
@@ -27,7 +29,7 @@ class Pages extends Map<number, Buffer> {
 
 async function start(pages: Pages) {
   const table = new TimelineTable({ metadata: {} } as never, [], new FakeClock());
-  const ledger = new Ledger(table, pages);
+  const ledger = new Ledger(table, pages, (page) => pages.damaged.push(page));
   await ledger.load(never);
   return { table, ledger };
 }
@@ -96,6 +98,34 @@ test.each(['journal', 'shard'])('a %s that was garbled is written again', async 
   for (let left = pages.size; left > 0 && !ledger.isBehind; left--) await ledger.check(never);
   await ledger.save(never);
   await expectStored(pages, table);
+});
+
+test('a damaged journal costs only its own entries, and is reported', async () => {
+  const { pages } = await filled(LARGE);
+  const inShards = LARGE - decodePage(pages.get(0))!.entries.size;
+  pages.set(0, Buffer.from('x'));
+  const [{ table, ledger }, mounted] = [await start(pages), await mount(pages).read({ clusterUid: 'uid' })];
+  expect([table.size, mounted.entries.size, mounted.isWhole, pages.damaged]).toEqual([inShards, inShards, false, [0]]);
+  await ledger.save(never);
+  await expectStored(pages, table);
+});
+
+test('a page with other line ends or blank lines reads like a clean one', async () => {
+  const page = (await filled(3)).pages.get(0)!;
+  const saved = gzipSync(gunzipSync(page).toString().replaceAll('\n', '\r\n\r\n'));
+  expect(decodePage(saved)).toEqual(decodePage(page));
+});
+
+test('a small page that unpacks to masses of lines, facts or words is refused', () => {
+  const header = (facts: string) => `{"namespace":"neon","shards":[],"facts":[${facts}]}\n`;
+  const key = (n: number) => `${'a'.repeat(32)}/${n.toString(16).padStart(32, '0')}`;
+  const texts = [
+    header('{}') + Array.from({ length: 50_001 }, (_, n) => key(n)).join('\n'),
+    header(`${'{},'.repeat(50_000)}{}`),
+    `${header('{}')}${key(0)} 0 ${' '.repeat(2 ** 20)}`,
+  ];
+  expect(texts.map((text) => decodePage(gzipSync(text)))).toEqual([undefined, undefined, undefined]);
+  expect(decodePage(gzipSync(`${header('{}')}${key(0)} 0 -`))?.entries.size).toBe(1);
 });
 
 test('a shard of 100,000 timelines fits a ConfigMap', async () => {
