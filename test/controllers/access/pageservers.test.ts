@@ -235,3 +235,28 @@ test.each([
     false,
   ]);
 });
+
+test('a shard that takes no WAL is stuck, though the other one goes on', async () => {
+  const closing = new AbortController();
+  let [nowMs, committed] = [0, 400n << 20n];
+  const shardAt = (lsn: bigint) => {
+    const timeline = { timelineId: TIMELINE, isActive: true, lastRecordLsn: lsn, uploadedLsn: lsn, pgVersion: 17 };
+    return { client: { offloadedOf: async () => [], timelinesOf: async () => [timeline] } };
+  };
+  const sleep = async (ms: number) => {
+    committed += 8n;
+    if ((nowMs += ms) > 20 * 60_000) closing.abort();
+  };
+  const shardsOf = () => [shardAt(committed), shardAt(8n)];
+  const positions = new Positions({
+    directory: { refresh: async () => {}, keepOnly() {}, lacks: () => false, shardsOf },
+    clock: { monotonicMs: () => nowMs, sleep },
+    closed: closing.signal,
+    tenants: () => [TENANT],
+    offeredLsn: () => committed,
+    onMoved() {},
+    onFound() {},
+  } as never);
+  await positions.run();
+  expect([...positions.stuck()]).toEqual([ID]);
+});

@@ -291,8 +291,11 @@ export class Positions {
       const key = formatTenantTimelineId({ tenantId, timelineId });
       const last = before?.timelines.get(timelineId);
       const unmoved = ifUnmoved(last, position);
-      const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.highestLsn + BEHIND_BYTES;
-      const { movedAtMs = readAtMs, behindSinceMs = readAtMs } = unmoved ?? {};
+      // One shard can stand still while the others go on.
+      const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.lowestLsn + BEHIND_BYTES;
+      const { behindSinceMs = readAtMs } =
+        typeof last === 'object' && last.lowestLsn === position.lowestLsn ? last : {};
+      const { movedAtMs = readAtMs } = unmoved ?? {};
       timelines.set(timelineId, {
         ...position,
         movedAtMs,
