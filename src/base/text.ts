@@ -83,5 +83,5 @@ export function shellWord(text: string): string {
 
 /** The words of a printed command. Quoted ones stay whole. */
 export function shellWordsOf(command: string): string[] {
-  return command.match(/(?:[^\s']|'[^']*')+/g) ?? [];
+  return command.match(/(?:\\'|[^\s']|'[^']*')+/g) ?? [];
 }

@@ -6,20 +6,59 @@ import { forReader } from './commands.ts';
 
 /** Ends a line of a shell command that goes on. */
 const CONTINUES = ' \\';
+/** A quoted argument may contain a backtick. */
+const WORD_OR_COMMAND = /(?:`kubectl (?:\\'|'[^']*'|[^`'])*`|[^ ])+/g;
 
 /** Wraps a text after `lead`, with further lines below its first one. */
 export function wrapBehind(lead: string, text: string, style: Style, context: ViewContext): Line[] {
   const room = context.width - widthOf(lead);
-  const words = printable(forReader(text, context)).match(/(?:`kubectl [^`]*`|[^ ])+/g) ?? [];
-  const parts = words.flatMap((word) => (word.includes(' ') && widthOf(word) > room ? continued(word, room) : word));
-  return factsBehind([plain(lead)], parts, ' ', style, context);
+  const words = printable(forReader(text, context)).match(WORD_OR_COMMAND) ?? [];
+  const lines: string[] = [];
+  let open: string[] = [];
+  for (const word of words) {
+    const [first = '', ...rest] = word.includes(' ') && widthOf(word) > room ? continued(word, room) : [word];
+    open.push(first);
+    if (rest.length === 0) continue;
+    lines.push(...wrapWords(open, ' ', Math.max(1, room)), ...rest.slice(0, -1));
+    open = rest.slice(-1);
+  }
+  return behind([plain(lead)], [...lines, ...wrapWords(open, ' ', Math.max(1, room))], style);
 }
 
 /** A pasted first line must not run alone, without the namespace and context that follow. */
 function continued(command: string, width: number): string[] {
   const room = Math.max(1, width - CONTINUES.length);
-  const words = shellWordsOf(command).flatMap((word) => (widthOf(word) > room ? word.split(' ') : word));
-  return wrapWords(words, ' ', room).map((line, index, all) => (index === all.length - 1 ? line : line + CONTINUES));
+  const lines: string[] = [];
+  let line = '';
+  for (const word of shellWordsOf(command)) {
+    if (line !== '' && widthOf(`${line} ${word}`) <= room) {
+      line += ` ${word}`;
+      continue;
+    }
+    if (line !== '') lines.push(line + CONTINUES);
+    const pieces = widthOf(word) > room ? piecesOf(word, room) : [word];
+    lines.push(...pieces.slice(0, -1).map((piece) => `${piece}\\`));
+    line = pieces.at(-1) ?? '';
+  }
+  return [...lines, line];
+}
+
+/** A shell joins these to one word again. Within quotes it would keep the line break, so each piece closes its own. */
+function piecesOf(word: string, width: number): string[] {
+  const pieces: string[] = [];
+  let [piece, quote] = ['', ''];
+  for (const [part] of word.matchAll(/'[^']*'|\\'|[^]/gu)) {
+    const isQuoted = part.length > 1 && part.startsWith("'");
+    for (const atom of isQuoted ? part : [part]) {
+      if (piece.length > quote.length && widthOf(piece + atom) > width) {
+        pieces.push(piece + quote);
+        piece = quote;
+      }
+      piece += atom;
+      if (isQuoted && atom === "'") quote = quote === '' ? "'" : '';
+    }
+  }
+  return [...pieces, piece];
 }
 
 /** The same for a shell command, which can be copied as a whole, even if it has several lines. */
@@ -29,7 +68,7 @@ export function wrapCommand(
   style: Style,
   { width }: Pick<ViewContext, 'width'>,
 ): Line[] {
-  return factsBehind([plain(lead)], continued(printable(command), width - widthOf(lead)), ' ', style, { width });
+  return behind([plain(lead)], continued(printable(command), width - widthOf(lead)), style);
 }
 
 /** The same for facts separated by `gap`, which are only broken when a line has no room for them. */
@@ -40,9 +79,14 @@ export function factsBehind(
   style: Style,
   { width }: Pick<ViewContext, 'width'>,
 ): Line[] {
+  return behind(lead, wrapWords(facts, gap, Math.max(1, width - lineWidth(lead))), style);
+}
+
+function behind(lead: Line, lines: readonly string[], style: Style): Line[] {
   const indent = [plain(' '.repeat(lineWidth(lead)))];
-  const lines = wrapWords(facts, gap, Math.max(1, width - lineWidth(lead)));
-  return lines.map((line, index) => [...(index === 0 ? lead : indent), span(line, style)]);
+  // Spaces would part the pieces of a long argument.
+  const leadOf = (index: number) => (/[^ ]\\$/.test(lines[index - 1] ?? '') ? [] : indent);
+  return lines.map((line, index) => [...(index === 0 ? lead : leadOf(index)), span(line, style)]);
 }
 
 export function noteLines(indent: string, notes: readonly Advice[], style: Style, context: ViewContext): Line[] {
