@@ -60,7 +60,9 @@ export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
     );
   }
   const troubled = groups.filter(({ severity, replicas }) => severity !== 'Redundant' && replicas.size > 0);
-  const faulty = troubled.filter(({ reason }) => reason !== 'TimelineDeleted' && reason !== 'TimelineNotFound');
+  const faulty = troubled.filter(
+    ({ reason }) => !['TimelineDeleted', 'TimelineNotFound', 'Retired'].includes(reason ?? ''),
+  );
   // Timelines may have lost replicas since the operator decided.
   const considered = maintenance === undefined ? 0 : (timelines?.degraded ?? 0);
   if (isUnavailable(cluster) || sizeOf(faulty) > considered) {

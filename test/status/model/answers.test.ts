@@ -108,6 +108,8 @@ test('a safekeeper may be stopped only if cluster and timelines agree', () => {
   expect(ask('maintenance', scene)).toMatch(/^green Yes/);
   expect(ask('maintenance', lostDisk(14))).toMatch(/^yellow No: .* 7 timelines have no replica to spare/);
   expect(ask('maintenance', having(many(1, 'new', pullingStatus())))).toMatch(/^yellow Not now/);
+  const retired = { ...pullingStatus(), conditions: conditions({ Ready: ['False', 'Retired'] }) };
+  expect(ask('maintenance', having(many(1, 'old', retired)))).toMatch(/^green Yes/);
   const two = withStatus(scene, { safekeepers: scene.cluster.status?.safekeepers?.slice(1) });
   expect(ask('maintenance', two)).toMatch(/^yellow With downtime/);
 });
