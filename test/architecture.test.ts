@@ -236,6 +236,15 @@ describe('architecture', () => {
     ).toEqual([]);
   });
 
+  test('the knowledge of histories is below replicas and rescues', () => {
+    const roomsUsedBy = (room: string) =>
+      imports()
+        .filter(({ file }) => roomOf('domain', file) === room)
+        .flatMap(({ file, specifier }) => roomOf('domain', join(dirname(file), specifier)) ?? []);
+    expect(new Set(roomsUsedBy('history'))).toEqual(new Set(['history']));
+    expect(roomsUsedBy('replicas')).not.toContain('rescue');
+  });
+
   test('no command but the demo loads its code', () => {
     const users = imports().filter(({ specifier }) => specifier.includes('/demo/'));
     expect(users.map(({ file, specifier }) => [file, specifier])).toEqual([

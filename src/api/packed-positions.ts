@@ -1,8 +1,8 @@
 import type { SafekeeperId } from '../domain/ids.ts';
 import { lsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
-import type { Baseline } from '../domain/replicas/baseline.ts';
-import { TERMS_MAX } from '../domain/replicas/history.ts';
+import type { Baseline } from '../domain/history/record.ts';
+import { TERMS_MAX } from '../domain/history/history.ts';
 import { type KnownPosition, migrateBaseline, type Positions } from '../domain/replicas/timeline-facts.ts';
 import { term, type TermLsn } from '../domain/term.ts';
 

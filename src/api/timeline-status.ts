@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Fencing } from '../domain/recovery/recovery-intent.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
-import { TERMS_MAX } from '../domain/replicas/history.ts';
+import { TERMS_MAX } from '../domain/history/history.ts';
 import { PACKED_BRANCHES_LENGTH_MAX } from './packed-branches.ts';
 import { bounds } from './bounds.ts';
 import { conditionsSchema } from './condition.ts';

@@ -38,3 +38,6 @@ export function maxLsn(a: Lsn, b: Lsn): Lsn {
 export function minLsn(a: Lsn, b: Lsn): Lsn {
   return a <= b ? a : b;
 }
+
+/** Neon's pageservers support no other size. */
+export const SEGMENT_BYTES = 16 * 1024 * 1024;

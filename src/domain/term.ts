@@ -47,3 +47,14 @@ export function termAbove(value: Term, distance: bigint): Term {
 export function maxTerm(a: Term, b: Term): Term {
   return a >= b ? a : b;
 }
+
+/** An election adds 1 to a term, so elections never reach a fence, nor the fence of the next second. */
+const TERMS_PER_SECOND = 1024n;
+
+/**
+ * The term of a new fence. It follows the clock, so that fences of two operators are in order without an announcement.
+ */
+export function fenceTerm(highest: Term, wallTimeMs: number): Term {
+  const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));
+  return maxTerm(termAbove(highest, TERMS_PER_SECOND), term(seconds * TERMS_PER_SECOND));
+}

@@ -1,8 +1,8 @@
 import type { TenantTimelineId } from '../domain/ids.ts';
-import { type Lsn, minLsn } from '../domain/lsn.ts';
-import type { Baseline } from '../domain/replicas/baseline.ts';
+import { type Lsn, minLsn, SEGMENT_BYTES } from '../domain/lsn.ts';
+import type { Baseline } from '../domain/history/record.ts';
 import { mayContinue, soundEndOf } from '../domain/rescue/partial-segments.ts';
-import { type Seed, SEGMENT_BYTES, seedSettings } from '../domain/rescue/seed.ts';
+import { type Seed, seedSettings } from '../domain/rescue/seed.ts';
 import { readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';
 import { type RemoteStorage, remoteStorageFailed } from '../remote-storage/remote-storage.ts';
 import { allocateWalBuffers, verifyWal } from '../safekeeper/wal/verify-wal.ts';

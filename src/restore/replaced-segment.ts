@@ -1,6 +1,5 @@
 import type { TenantTimelineId } from '../domain/ids.ts';
-import { type Lsn, lsn, maxLsn, minLsn } from '../domain/lsn.ts';
-import { SEGMENT_BYTES } from '../domain/rescue/seed.ts';
+import { type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import { type PartialUpload, SAME_TIME_MS } from '../inspect/remote-wal.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import { remoteObjectKey } from '../safekeeper/control-file/uploaded-segment.ts';

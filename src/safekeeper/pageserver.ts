@@ -3,7 +3,7 @@ import { limits } from '../base/limits.ts';
 import { printable } from '../base/text.ts';
 import { parseTenantId, type TenantId, type TenantTimelineId, type TimelineId } from '../domain/ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
-import type { BranchPoint } from '../domain/rescue/pageserver.ts';
+import type { BranchPoint } from '../domain/history/ingested.ts';
 import type { HttpRequest, HttpResponse, HttpSender } from '../http/client.ts';
 import { parseErrorMessage } from './http-api/api.ts';
 import { anything, type Decode, list, optional, record, scalar, text } from './http-api/decode.ts';

@@ -11,7 +11,7 @@ import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery/reco
 import type { Members, MemberSources } from '../../src/domain/members/members.ts';
 import { remember } from '../../src/domain/recovery/recovery-memory.ts';
 import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
-import { continues, type WrittenLog } from '../../src/domain/replicas/shared-history.ts';
+import { continues, type WrittenLog } from '../../src/domain/history/shared-history.ts';
 import {
   type StatusValues,
   configuration,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { relate } from '../../src/domain/replicas/history.ts';
+import { relate } from '../../src/domain/history/history.ts';
 import { type Bounds, exploreHistories } from './history.ts';
 
 const SOUND = { elections: 3, records: 2, rollsBack: false };

@@ -1,5 +1,5 @@
 import type { Lsn } from '../../src/domain/lsn.ts';
-import { type History, historyOf, type Log, relate } from '../../src/domain/replicas/history.ts';
+import { type History, historyOf, type Log, relate } from '../../src/domain/history/history.ts';
 
 // Three members, leaders that are elected and die at any moment, and an operator that reads any member at any time. The shipped
 // `relate` sees only terms and positions. Here each record also has its bytes, which show whether it is right.

@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseLsn } from '../../src/domain/lsn.ts';
-import { SEGMENT_BYTES } from '../../src/domain/rescue/seed.ts';
+import { parseLsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
 import { sleep, until } from './machine.ts';

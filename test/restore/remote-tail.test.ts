@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFile
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
-import { type Lsn, lsn } from '../../src/domain/lsn.ts';
+import { type Lsn, lsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
 import { INVALID_GENERATION } from '../../src/domain/membership.ts';
-import type { Baseline } from '../../src/domain/replicas/baseline.ts';
-import { type Seed, SEGMENT_BYTES } from '../../src/domain/rescue/seed.ts';
+import type { Baseline } from '../../src/domain/history/record.ts';
+import type { Seed } from '../../src/domain/rescue/seed.ts';
 import type { RestoreFailure } from '../../src/domain/start/restore-failure.ts';
 import { term } from '../../src/domain/term.ts';
 import { inheritedStorage } from '../../src/restore/pod/inherited-storage.ts';

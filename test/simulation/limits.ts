@@ -2,7 +2,7 @@
 export const TINY_LIMITS: ReadonlyArray<readonly [file: string, name: string, value: number]> = [
   ['api/protection.ts', 'NAMED_TIMELINES_MAX', 2],
   ['controllers/state/ledger.ts', 'JOURNAL_ENTRIES_MAX', 1],
-  ['domain/replicas/history.ts', 'TERMS_MAX', 1],
+  ['domain/history/history.ts', 'TERMS_MAX', 1],
   ['domain/maintenance/repairs.ts', 'SEEDS_MAX', 1],
   ['controllers/state/tracking.ts', 'ITEMIZED_COUNT_MAX', 1],
 ];

@@ -5,7 +5,7 @@ import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { isExplained } from '../../domain/replicas/timeline-facts.ts';
-import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import type { Ingested } from '../../domain/history/ingested.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';

@@ -1,8 +1,8 @@
 import { Failure } from '../../base/failure.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { possibleFork } from '../../domain/replicas/conflict.ts';
-import type { Ingested } from '../../domain/rescue/pageserver.ts';
-import { SEGMENT_BYTES } from '../../domain/rescue/seed.ts';
+import type { Ingested } from '../../domain/history/ingested.ts';
+import { SEGMENT_BYTES } from '../../domain/lsn.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';

@@ -3,7 +3,7 @@ import { mostAdvanced } from '../log-position.ts';
 import type { Members } from '../members/members.ts';
 import { areMajority } from '../membership.ts';
 import type { ProcessStart, ReplicaStatus } from '../observation.ts';
-import { INITIAL_TERM, maxTerm, type Term, term, termAbove } from '../term.ts';
+import { fenceTerm, INITIAL_TERM, type Term } from '../term.ts';
 
 // "The fence" in docs/internals/safety.md: a proposer counts the acknowledgements of a lost replica until it is elected
 // again. Raising the witnesses' terms forces that election.
@@ -23,8 +23,6 @@ interface Answered {
   readonly status: ReplicaStatus;
 }
 
-/** An election adds 1 to a term, so elections never reach a fence, nor the fence of the next second. */
-const TERMS_PER_SECOND = 1024n;
 /**
  * Safekeepers forget deletions after 24 hours. Within half of that "not found" still means that the timeline was lost.
  */
@@ -34,14 +32,6 @@ const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
  */
 const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
-
-/**
- * The term of a new fence. It follows the clock, so that fences of two operators are in order without an announcement.
- */
-export function fenceTerm(highest: Term, wallTimeMs: number): Term {
-  const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));
-  return maxTerm(termAbove(highest, TERMS_PER_SECOND), term(seconds * TERMS_PER_SECOND));
-}
 
 /**
  * Whether a remembered fence still covers everything that the member may have acknowledged or voted for. It does while

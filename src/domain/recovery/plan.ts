@@ -1,4 +1,4 @@
-import type { Baseline } from '../replicas/baseline.ts';
+import type { Baseline } from '../history/record.ts';
 import type { Fence } from './fence.ts';
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';
@@ -6,7 +6,7 @@ import type { MemberSources } from '../members/members.ts';
 import type { Membership } from '../membership.ts';
 import type { Evidence, Observation, RecordedReplica } from '../observation.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
-import type { Ingested } from '../rescue/pageserver.ts';
+import type { Ingested } from '../history/ingested.ts';
 import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
 import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';

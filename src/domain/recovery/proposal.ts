@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, maxLsn } from '../lsn.ts';
-import { soundEnd } from '../replicas/history.ts';
+import { soundEnd } from '../history/history.ts';
 import type { PlanInput } from './plan.ts';
 import { interruptedComputes, type Proposal, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import type { Replica } from '../replicas/replica-state.ts';

@@ -1,4 +1,5 @@
-import { type Fence, fenceTerm, isConnected, isElectionUnderWay, servesFence } from './fence.ts';
+import { type Fence, isConnected, isElectionUnderWay, servesFence } from './fence.ts';
+import { fenceTerm, INITIAL_TERM, maxTerm, type Term, type TermHistory } from '../term.ts';
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { type LogEnd, mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';
@@ -6,7 +7,6 @@ import type { Members } from '../members/members.ts';
 import { type Generation, type Membership, witnessBound } from '../membership.ts';
 import type { Evidence, ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
-import { INITIAL_TERM, maxTerm, type Term, type TermHistory } from '../term.ts';
 
 /**
  * How votes and acknowledgements of a lost replica were invalidated. `ByGrace` only appears in statuses of earlier

@@ -1,17 +1,16 @@
+import { extendBaseline, judgeByBaseline } from '../replicas/baseline.ts';
 import {
   type Baseline,
-  extendBaseline,
   extendByCompute,
   followPageserver,
   followRepeatedTerm,
-  judgeByBaseline,
   withEarlierLoss,
   withoutOldHorizons,
-} from '../replicas/baseline.ts';
+} from '../history/record.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
 import type { Lsn } from '../lsn.ts';
 import { findOwedLsn, withForgottenCommits } from '../replicas/forgotten-commits.ts';
-import { soundEnd } from '../replicas/history.ts';
+import { soundEnd } from '../history/history.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
 import { planDeletion } from '../members/deletion.ts';
@@ -59,7 +58,7 @@ import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '.
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
-import { judgeByPageserver, judgeByShortfall, reachesPageserver } from '../rescue/pageserver.ts';
+import { judgeByPageserver, judgeByShortfall, reachesPageserver } from '../replicas/pageserver-position.ts';
 import { planUnfencedCopy } from './unfenced-copy.ts';
 
 export interface Planned {

@@ -1,6 +1,6 @@
 import type { Members } from '../members/members.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import { relate } from '../replicas/history.ts';
+import { relate } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';

@@ -1,8 +1,8 @@
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import { hasFed, type Ingested } from '../rescue/pageserver.ts';
+import { hasFed, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
-import { type Baseline, baselineFrom } from './baseline.ts';
+import { type Baseline, baselineFrom } from '../history/record.ts';
 import {
   type Fork,
   forkBetween,
@@ -13,7 +13,7 @@ import {
   PAGE_HEADER_BYTES_MAX,
   relate,
   writerAt,
-} from './history.ts';
+} from '../history/history.ts';
 
 // "Two histories" in docs/internals/safety.md. Logs that have committed different WAL at one position prove a loss. Neither a
 // higher term nor a majority says which of them the pageserver has, so the record ends where they part.

@@ -3,10 +3,10 @@ import type { Members } from '../members/members.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
-import type { Ingested } from '../rescue/pageserver.ts';
+import type { Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { type Baseline, baselineFrom } from './baseline.ts';
-import { relate } from './history.ts';
+import { type Baseline, baselineFrom } from '../history/record.ts';
+import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
 // "The pageserver's position" in docs/internals/safety.md. Replicas that only the pageserver has shown to be hollow fit it again

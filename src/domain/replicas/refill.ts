@@ -7,7 +7,7 @@ import { blocked, type Plan, type PlanInput, type Refill } from '../recovery/pla
 import { chooseFence, hasWitnessBound, highestTerm, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
-import { beginsEarlier, forkBetween, historyOf } from './history.ts';
+import { beginsEarlier, forkBetween, historyOf } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // A compute that uses no generations creates a lost replica again. In a timeline without them it also refills it, and until

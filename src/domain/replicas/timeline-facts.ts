@@ -1,6 +1,7 @@
-import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
+import { withAllMembers } from './baseline.ts';
+import { acceptLog, type Baseline, withReplacedEnd } from '../history/record.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
-import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from './history.ts';
+import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
@@ -10,8 +11,7 @@ import type { Plan, PlanInput } from '../recovery/plan.ts';
 import { isSurvivorDecision } from '../recovery/proposal.ts';
 import { witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
-import type { Ingested } from '../rescue/pageserver.ts';
-import { withReplacedEnd } from '../rescue/remote-history.ts';
+import type { Ingested } from '../history/ingested.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 

@@ -1,4 +1,4 @@
-import { fenceTerm } from '../recovery/fence.ts';
+import { fenceTerm } from '../term.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { isSilent, presentOf, type Rescue, type RescueStep, save } from './rescue.ts';

@@ -1,10 +1,10 @@
 import type { TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import type { Baseline } from '../replicas/baseline.ts';
-import { type Log, relate } from '../replicas/history.ts';
+import type { Baseline } from '../history/record.ts';
+import { type Log, relate } from '../history/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
-import type { BranchPoint } from './pageserver.ts';
+import type { BranchPoint } from '../history/ingested.ts';
 
 // "Branches" in docs/internals/safety.md. Once another history has passed a branch point, nothing in Neon shows the loss.
 

@@ -1,7 +1,7 @@
 import { compareLogEnds } from '../log-position.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { forkBetween, type Log, relate } from '../replicas/history.ts';
+import { forkBetween, type Log, relate } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import { isUnheard, type RescueInput } from './rescue-plan.ts';

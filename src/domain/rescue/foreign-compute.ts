@@ -1,10 +1,12 @@
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../replicas/history.ts';
+import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
-import { awaitsPageserver, hasFed, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import type { PageserverAnswer } from './pageserver.ts';
+import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
+import { hasFed } from '../history/ingested.ts';
 
 // A compute whose history the pageserver does not have. A rescue must not take it over.
 

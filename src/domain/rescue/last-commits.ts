@@ -1,5 +1,5 @@
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
-import { beginsLater } from '../replicas/history.ts';
+import { beginsLater } from '../history/history.ts';
 import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.ts';
 
 // "The last commits" in docs/internals/safety.md. The record is always older than the loss, so a plan that keeps all of it may

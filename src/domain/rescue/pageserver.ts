@@ -1,37 +1,7 @@
-import type { SafekeeperId, TimelineId } from '../ids.ts';
-import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
-import { witnessBound } from '../membership.ts';
-import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
-import { type Log, PAGE_HEADER_BYTES_MAX } from '../replicas/history.ts';
-import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import type { Ingested } from '../history/ingested.ts';
+import type { Lsn } from '../lsn.ts';
 
-// "The pageserver's position" in docs/internals/safety.md.
-
-/** The lowest and the highest `last_record_lsn` of a timeline's shards. */
-export interface Ingested {
-  readonly lowestLsn: Lsn;
-  readonly highestLsn: Lsn;
-  readonly uploadedLsn?: Lsn;
-  /** The timelines that branch off it, and where; also archived ones. */
-  readonly branches?: readonly BranchPoint[] | undefined;
-  /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
-  readonly shortfall?: Shortfall | undefined;
-  /** Set while a stored plan states a loss: the most that replicas and pageserver had left then. */
-  readonly leftLsn?: Lsn | undefined;
-  /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the recorded history. */
-  readonly isWithinRecord?: boolean | undefined;
-}
-
-export interface Shortfall {
-  /** The pageserver's position at that time. */
-  readonly lsn: Lsn;
-  /** Whether the pageserver has restarted since, or lacks a commit that the plan knew of. */
-  readonly mayHaveForgotten?: boolean | undefined;
-  /** Members that did not say what they have. */
-  readonly absent: readonly SafekeeperId[];
-  /** The plan's source, and the end of the WAL that it had already. */
-  readonly source?: { readonly id: SafekeeperId; readonly lsn: Lsn } | undefined;
-}
+// What a rescue has to know of the pageserver.
 
 export interface PageserverPosition extends Ingested {
   /** The lowest position that a shard would have after a crash. */
@@ -46,96 +16,9 @@ export interface PageserverPosition extends Ingested {
   readonly startedMs?: number | undefined;
 }
 
-export interface BranchPoint {
-  readonly timelineId: TimelineId;
-  readonly lsn: Lsn;
-}
-
 export type PageserverAnswer =
   | ({ readonly kind: 'Position' } & PageserverPosition)
   | { readonly kind: 'NotConfigured' }
   /** Its tenant is attached, and does not list it. */
   | { readonly kind: 'NoTimeline' }
   | { readonly kind: 'Unknown'; readonly problem: string };
-
-/** Whether the pageserver can go on from this replica, and a compute start on it. */
-export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {
-  return describeMisfit(status, ingested) === undefined;
-}
-
-/** Whether the pageserver has taken WAL from this log since the shortfall. It takes only WAL that continues its own. */
-export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
-  return (
-    ingested?.shortfall !== undefined && ingested.lowestLsn > ingested.shortfall.lsn && commitLsn >= ingested.lowestLsn
-  );
-}
-
-/**
- * Whether the replica was filled past the pageserver, which has taken none of that. A majority that has lost its votes can give a
- * new compute the very term of the old one, so no record tells that from a refill by the old one. Only the pageserver can.
- */
-export function awaitsPageserver(
-  { id, status }: Replica,
-  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
-  ingested: Ingested | undefined,
-): boolean {
-  if (status === undefined || ingested?.shortfall === undefined) return false;
-  const { lowestLsn, highestLsn, shortfall } = ingested;
-  // The pageserver takes only what is committed.
-  if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
-  if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // It may have been created and filled between two reads. A disk that has come back needs no compute.
-  return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
-}
-
-/** Makes those witnesses hollow. */
-export function judgeByShortfall(
-  ingested: Ingested | undefined,
-  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
-  replicas: readonly Replica[],
-): readonly Replica[] {
-  const message = 'a compute has filled it again, and the pageserver has taken none of that WAL';
-  return replicas.map((replica) =>
-    isWitness(replica) && awaitsPageserver(replica, recorded, ingested)
-      ? { ...replica, state: 'Hollow', message }
-      : replica,
-  );
-}
-
-/**
- * Makes witnesses hollow that do not reach the pageserver, unless they may merely lag. The pageserver takes only committed
- * WAL, so a majority once had it. It must have been read before the replicas.
- */
-export function judgeByPageserver(ingested: Ingested | undefined, replicas: readonly Replica[]): readonly Replica[] {
-  if (ingested === undefined || mayBeNew(ingested, replicas)) return replicas;
-  const isBehind = ({ status }: Replica) => status !== undefined && status.flushLsn < ingested.highestLsn;
-  const mayReach = ({ state, status }: Replica) =>
-    status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
-  const isAnyLeft = replicas.some(mayReach);
-  // One that is hollow already may have been of that majority, and then says nothing against the others.
-  if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
-  return replicas.map((replica) => {
-    const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
-    return message === undefined || (isAnyLeft && !isBehind(replica))
-      ? replica
-      : { ...replica, state: 'Hollow', message };
-  });
-}
-
-/** A compute begins a timeline at the pageserver's position while no replica has one. But WAL since the last upload has come from replicas. */
-function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // Until a restarted operator has read the pageserver, the stored plan says that.
-  const hasIngested =
-    uploadedLsn === undefined
-      ? shortfall !== undefined
-      : uploadedLsn !== INVALID_LSN && lowestLsn > uploadedLsn + PAGE_HEADER_BYTES_MAX;
-  return !hasIngested && replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN);
-}
-
-function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestLsn, highestLsn }: Ingested) {
-  if (flushLsn < highestLsn)
-    return `its WAL ends at ${formatLsn(flushLsn)}, though the pageserver has WAL up to ${formatLsn(highestLsn)}`;
-  if (timelineStartLsn > lowestLsn + PAGE_HEADER_BYTES_MAX)
-    return `its WAL begins at ${formatLsn(timelineStartLsn)}, though the pageserver needs it from ${formatLsn(lowestLsn)}`;
-  return undefined;
-}

@@ -1,8 +1,7 @@
-import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
-import type { Baseline } from '../replicas/baseline.ts';
+import { INVALID_LSN, type Lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
+import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
-import { SEGMENT_BYTES } from './seed.ts';
 
 // Whole segments name no term, and neither does a pageserver. So only the record can show that remote storage may not continue
 // the pageserver's history ("A rescue" in docs/internals/safety.md).
@@ -25,19 +24,6 @@ export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommi
   if (replacedBytes > 0n || replacedEndLsn !== undefined) return true;
   // No commit of the recorded history is younger than the record.
   return last !== undefined && readAtMs > 0 && last.lsn <= commitLsn && last.atMs > readAtMs + CLOCK_LEAD_MS_MAX;
-}
-
-/** The next record with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
-export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
-  if (before === undefined) return next;
-  const hasLeft =
-    (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
-    (before.conflict !== undefined && next.conflict === undefined);
-  const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
-  const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
-  if (endLsn === INVALID_LSN) return next;
-  const size = BigInt(SEGMENT_BYTES);
-  return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
 }
 
 /** Whether that term has committed past the segment of `position`, and so has overwritten its upload. */

@@ -2,7 +2,7 @@ import { knownCommit } from '../replicas/forgotten-commits.ts';
 import { createHash } from 'node:crypto';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId, type TimelineId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import { areMajority, type Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
@@ -10,14 +10,14 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
-import { hasWal, relate, soundEnd } from '../replicas/history.ts';
+import { hasWal, relate, soundEnd } from '../history/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { type Evidence, earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
-import { awaitsPageserver, reachesPageserver } from './pageserver.ts';
+import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
 import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
-import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
+import { isBeyond, isRelay, isSeed } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 

@@ -1,10 +1,12 @@
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
+import { INVALID_LSN, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { hasWal, relate, soundEnd } from '../replicas/history.ts';
-import { hasFed, type PageserverPosition, reachesPageserver } from './pageserver.ts';
+import { hasWal, relate, soundEnd } from '../history/history.ts';
+import type { PageserverPosition } from './pageserver.ts';
+import { reachesPageserver } from '../replicas/pageserver-position.ts';
+import { hasFed } from '../history/ingested.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import type { RescueInput } from './rescue-plan.ts';
@@ -20,7 +22,7 @@ import {
   type RescueStep,
   save,
 } from './rescue.ts';
-import { hasGoneOn, isBeyond, isRelay, isRelayFrom, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
+import { hasGoneOn, isBeyond, isRelay, isRelayFrom, isSeed, type Seed } from './seed.ts';
 import { learnWriter, nameWriter } from './take-over.ts';
 
 // The phases in which a timeline goes on from the pageserver: it gets all WAL that is left, uploads, and the members get seeds.

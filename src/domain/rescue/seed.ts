@@ -1,14 +1,11 @@
+import { formatLsn, type Lsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { SafekeeperId } from '../ids.ts';
-import { formatLsn, type Lsn } from '../lsn.ts';
 import { generation, type Membership, NO_MEMBERSHIP } from '../membership.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
-import { hasWal, type History, relate, soundEnd } from '../replicas/history.ts';
+import { hasWal, type History, relate, soundEnd } from '../history/history.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 
 // "A rescue" in docs/internals/safety.md. A seed is a replica without WAL at the pageserver's position.
-
-/** Neon's pageservers support no other size. */
-export const SEGMENT_BYTES = 16 * 1024 * 1024;
 
 export interface Seed {
   readonly lsn: Lsn;

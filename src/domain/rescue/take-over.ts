@@ -3,12 +3,11 @@ import type { SafekeeperId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
-import { fenceTerm } from '../recovery/fence.ts';
+import { fenceTerm, INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { lostBranchesAfter } from './branches.ts';
-import { reachesPageserver } from './pageserver.ts';
+import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { foreignTermOf } from './foreign-compute.ts';
 import { type RescueInput, showsCompute } from './rescue-plan.ts';
 import {
@@ -24,7 +23,7 @@ import {
   type RescueStep,
   save,
 } from './rescue.ts';
-import { hasWal } from '../replicas/history.ts';
+import { hasWal } from '../history/history.ts';
 import { hasGoneOn, isSeed } from './seed.ts';
 
 // How a compute that has outlived the replicas goes on with the seeds.

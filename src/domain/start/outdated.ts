@@ -1,9 +1,10 @@
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { answersOf, type Observation } from '../observation.ts';
-import { type Baseline, findContradiction } from '../replicas/baseline.ts';
+import { findContradiction } from '../replicas/baseline.ts';
+import type { Baseline } from '../history/record.ts';
 import { hasOverruledCommits } from '../replicas/conflict.ts';
-import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../replicas/history.ts';
+import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../history/history.ts';
 import type { Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 

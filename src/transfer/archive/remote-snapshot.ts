@@ -1,10 +1,9 @@
 import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { fenceTerm } from '../../domain/recovery/fence.ts';
+import { fenceTerm, INITIAL_TERM, term, type Term } from '../../domain/term.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn, type Lsn, lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../domain/membership.ts';
-import { INITIAL_TERM, type Term, term } from '../../domain/term.ts';
 import type { RemoteStorage } from '../../remote-storage/remote-storage.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';

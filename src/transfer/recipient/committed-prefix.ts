@@ -3,7 +3,7 @@ import { Failure } from '../../base/failure.ts';
 import type { TempDirectory } from '../../disk/temp-directory.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { type Lsn, maxLsn } from '../../domain/lsn.ts';
-import { continues, type WrittenLog } from '../../domain/replicas/shared-history.ts';
+import { continues, type WrittenLog } from '../../domain/history/shared-history.ts';
 import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';

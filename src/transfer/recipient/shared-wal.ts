@@ -5,7 +5,7 @@ import { limits } from '../../base/limits.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 import type { OpenFile } from '../../disk/file-system.ts';
 import { minLsn } from '../../domain/lsn.ts';
-import { sharedEnd } from '../../domain/replicas/shared-history.ts';
+import { sharedEnd } from '../../domain/history/shared-history.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import type { WalRange } from '../../safekeeper/http-api/wal-digest.ts';

@@ -6,7 +6,7 @@ import { limits } from '../../base/limits.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { type Lsn, maxLsn } from '../../domain/lsn.ts';
-import { continues } from '../../domain/replicas/shared-history.ts';
+import { continues } from '../../domain/history/shared-history.ts';
 import type { ByteConnection } from '../../http/start-tls.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';

@@ -1,13 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import {
-  type Fence,
-  fenceTerm,
-  isElectionUnderWay,
-  isSettled,
-  servesFence,
-} from '../../../src/domain/recovery/fence.ts';
+import { type Fence, isElectionUnderWay, isSettled, servesFence } from '../../../src/domain/recovery/fence.ts';
+import { fenceTerm, term } from '../../../src/domain/term.ts';
 import type { ProcessStart } from '../../../src/domain/observation.ts';
-import { term } from '../../../src/domain/term.ts';
 import {
   FENCE_TERM,
   id,

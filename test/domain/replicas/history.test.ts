@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { historyOf, relate } from '../../../src/domain/replicas/history.ts';
+import { historyOf, relate } from '../../../src/domain/history/history.ts';
 import { migrateBaseline } from '../../../src/domain/replicas/timeline-facts.ts';
 import { changed, written } from '../../support/domain/rescues.ts';
 

@@ -3,7 +3,7 @@ import type { Fence } from '../../../src/domain/recovery/fence.ts';
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { ProcessStart } from '../../../src/domain/observation.ts';
 import type { Plan } from '../../../src/domain/recovery/plan.ts';
-import { historyOf } from '../../../src/domain/replicas/history.ts';
+import { historyOf } from '../../../src/domain/history/history.ts';
 import {
   configuration,
   GRACE_MS,

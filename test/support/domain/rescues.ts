@@ -1,7 +1,7 @@
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
-import { baselineFrom } from '../../../src/domain/replicas/baseline.ts';
+import { baselineFrom } from '../../../src/domain/history/record.ts';
 import { needsNobody } from '../../../src/domain/rescue/decision.ts';
 import { planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import { ids, LOST, planInput, present, statusOf } from './observations.ts';

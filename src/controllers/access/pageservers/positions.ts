@@ -3,7 +3,8 @@ import { Semaphore } from '../../../base/concurrency.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../../domain/lsn.ts';
-import type { BranchPoint, Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
+import type { PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
+import type { BranchPoint, Ingested } from '../../../domain/history/ingested.ts';
 import type { Lineage, ShardTimeline } from '../../../safekeeper/pageserver.ts';
 import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 

@@ -5,7 +5,7 @@ import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { answersOf, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
-import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/replicas/history.ts';
+import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/history/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';

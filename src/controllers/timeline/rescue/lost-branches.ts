@@ -2,9 +2,9 @@ import type { RescueEntry } from '../../../api/rescue.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
-import type { Baseline } from '../../../domain/replicas/baseline.ts';
+import type { Baseline } from '../../../domain/history/record.ts';
 import { withOwedLsn } from '../../../domain/replicas/forgotten-commits.ts';
-import { beginsEarlier, relate, soundEnd } from '../../../domain/replicas/history.ts';
+import { beginsEarlier, relate, soundEnd } from '../../../domain/history/history.ts';
 import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
   type BranchFacts,
@@ -22,7 +22,7 @@ import {
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
 import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
-import type { BranchPoint } from '../../../domain/rescue/pageserver.ts';
+import type { BranchPoint } from '../../../domain/history/ingested.ts';
 import type { Acted, Observed } from '../steps.ts';
 import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 

@@ -3,7 +3,8 @@ import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from
 import { NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { Rescue, RescueStep } from '../../../domain/rescue/rescue.ts';
-import { borrowedBy, SEGMENT_BYTES, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
+import { borrowedBy, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
+import { SEGMENT_BYTES } from '../../../domain/lsn.ts';
 import { encodeEmptyRecord } from '../../../safekeeper/wal/empty-record.ts';
 import { walPageMagic } from '../../../safekeeper/wal/wal-page.ts';
 import { isForced } from '../../access/pageservers/forced-timeout.ts';

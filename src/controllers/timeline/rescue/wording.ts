@@ -15,7 +15,7 @@ import type { Observed } from '../steps.ts';
 import type { Action, Advice } from '../../../domain/advice.ts';
 import { setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
-import { hasWal, relate } from '../../../domain/replicas/history.ts';
+import { hasWal, relate } from '../../../domain/history/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { beforeStop, byPerson } from '../repair-outcome.ts';
 
