@@ -1,10 +1,11 @@
 import { toSafekeeperId } from '../api/fields.ts';
+import { mergePositions } from '../api/merge-positions.ts';
 import { unpackPositions } from '../api/packed-positions.ts';
 import { type AcceptedLoss, groupOf, type TimelineGroup } from '../api/protection.ts';
 import { seedOf } from '../api/rescue.ts';
 import type { Roster } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
-import { laterOf, type MemberFacts, unlessContinued } from '../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../domain/replicas/timeline-facts.ts';
 import type { LedgerContent } from './pod/mounted-ledger.ts';
 import type { Told, ToldTimeline } from './restore-options.ts';
 
@@ -79,7 +80,7 @@ function add(
     ...common,
     positions: () => {
       const stored = unpackPositions(inLedger);
-      return inRoster === '' ? stored : laterOf(unlessContinued(unpackPositions(inRoster), stored), stored);
+      return inRoster === '' ? stored : mergePositions(unpackPositions(inRoster), stored);
     },
     acceptedLoss: accepted?.proposal,
     seed: accepted?.seed === undefined ? undefined : seedOf(accepted.seed),

@@ -5,8 +5,6 @@ import { areMajority } from '../../domain/membership.ts';
 import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Baseline } from '../../domain/history/record.ts';
 import {
-  laterOf,
-  unlessContinued,
   NO_POSITIONS,
   NO_MEMBER_FACTS,
   type Positions,
@@ -16,6 +14,7 @@ import type { Rest } from '../../domain/rescue/last-commits.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import type { LedgerEntry } from '../../api/ledger.ts';
+import { mergePositions } from '../../api/merge-positions.ts';
 import { havePositionsChanged, packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { packBranches, unpackBranches } from '../../api/packed-branches.ts';
 import { type BranchFacts, hasBranchFacts, NO_BRANCH_FACTS } from '../../domain/rescue/branch-facts.ts';
@@ -166,10 +165,12 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
       return;
     }
     const stored = unpackPositions(packed);
-    const own = unlessContinued(this.positions, stored);
     if (this.currentObject?.isStored === true)
-      this.learn({ positions: laterOf(own, stored), branches: { ...branches, cutLsn: this.currentBranches.cutLsn } });
-    else this.learn({ positions: laterOf(stored, own), branches });
+      this.learn({
+        positions: mergePositions(this.positions, stored),
+        branches: { ...branches, cutLsn: this.currentBranches.cutLsn },
+      });
+    else this.learn({ positions: mergePositions(stored, this.positions), branches });
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */

@@ -1,17 +1,18 @@
+import { baselineEntry, fieldsOfEntry } from '../../api/baseline-fields.ts';
 import { bounds } from '../../api/bounds.ts';
 import { idEntries, parseIds } from '../../api/cluster-records.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { needsSeeds, toCount } from '../../api/rescue.ts';
+import { needsSeeds } from '../../api/rescue.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import { type Clock, formatTimestamp } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/history/record.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
-import { parseTerm, type TermLsn } from '../../domain/term.ts';
-import { type KnownPosition, type MemberFacts, migrateBaseline } from '../../domain/replicas/timeline-facts.ts';
+import { parseTerm } from '../../domain/term.ts';
+import { completeBaseline, type KnownPosition, type MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
 import type { Facts } from './record.ts';
@@ -70,27 +71,6 @@ export function factEntries(
   };
 }
 
-function baselineEntry(baseline: Baseline): BaselineEntry {
-  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn, replacedEndLsn, owedLsn } = baseline;
-  const termEntry = ({ term, lsn }: TermLsn) => ({ term: String(term), lsn: formatLsn(lsn) });
-  return {
-    startLsn: formatLsn(baseline.startLsn),
-    commitLsn: formatLsn(baseline.commitLsn),
-    generation: baseline.generation === 0 ? undefined : String(baseline.generation),
-    highestCommitLsn: formatLsn(baseline.endLsn),
-    highestCommitTerm: String(baseline.term),
-    terms: terms.length === 0 ? undefined : terms.map(termEntry),
-    conflict: conflict?.map(termEntry),
-    decidedLsn: decidedLsn === undefined ? undefined : formatLsn(decidedLsn),
-    replacedEndLsn: replacedEndLsn === undefined ? undefined : formatLsn(replacedEndLsn),
-    owedLsn: owedLsn === undefined ? undefined : formatLsn(owedLsn),
-    resumedTerm: baseline.resumedTerm?.toString(),
-    readAt: readAtMs === 0 ? undefined : formatTimestamp(readAtMs),
-    rescue,
-    replacedBytes: replacedBytes === undefined ? undefined : toCount(replacedBytes),
-  };
-}
-
 /** The facts of one replica. */
 export function replicaEntry({ id, state }: Replica, { memberFacts, positions, losses }: Facts): ReplicaEntry {
   const at = positions.replicas.get(id) ?? {};
@@ -115,30 +95,7 @@ export function replicaEntry({ id, state }: Replica, { memberFacts, positions, l
 
 /** `replicas` stand in for what an earlier release did not store. */
 export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<KnownPosition>): Baseline | undefined {
-  const [startLsn, commitLsn] = [parseLsn(entry.startLsn ?? ''), parseLsn(entry.commitLsn ?? '')];
-  if (startLsn === undefined || commitLsn === undefined) return undefined;
-  const ofAll = { startLsn, commitLsn, generation: parseGeneration(entry.generation) };
-  const [endLsn, term] = [parseLsn(entry.highestCommitLsn ?? ''), parseTerm(entry.highestCommitTerm ?? '')];
-  if (endLsn === undefined || term === undefined) return migrateBaseline(ofAll, replicas);
-  const { terms = [], readAt = '', rescue, replacedBytes, conflict, decidedLsn = '' } = entry;
-  const parseTermLsn = (each: (typeof terms)[number]) => ({
-    term: parseTerm(each.term) ?? term,
-    lsn: parseLsn(each.lsn) ?? endLsn,
-  });
-  return {
-    ...ofAll,
-    endLsn,
-    term,
-    terms: terms.map(parseTermLsn),
-    conflict: conflict?.map(parseTermLsn),
-    decidedLsn: parseLsn(decidedLsn),
-    replacedEndLsn: parseLsn(entry.replacedEndLsn ?? ''),
-    owedLsn: parseLsn(entry.owedLsn ?? ''),
-    resumedTerm: parseTerm(entry.resumedTerm ?? ''),
-    readAtMs: Date.parse(readAt) || 0,
-    rescue,
-    replacedBytes: replacedBytes === undefined ? undefined : BigInt(replacedBytes),
-  };
+  return completeBaseline(fieldsOfEntry(entry), replicas);
 }
 
 function parseGeneration(text = '0'): Generation {

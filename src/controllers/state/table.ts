@@ -1,4 +1,5 @@
 import type { LedgerEntry } from '../../api/ledger.ts';
+import { mergePositions } from '../../api/merge-positions.ts';
 import { unpackBranches } from '../../api/packed-branches.ts';
 import { hasBranchFacts } from '../../domain/rescue/branch-facts.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
@@ -6,7 +7,7 @@ import type { Clock } from '../../base/clock.ts';
 import { type SafekeeperId, sortedIds, type TenantId, type TenantTimelineId } from '../../domain/ids.ts';
 import { soundMembers } from '../../domain/maintenance/timeline-verdict.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
-import { laterOf, type MemberFacts } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
@@ -366,7 +367,8 @@ function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): F
   return {
     memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
     // They show what the hollow replicas lack.
-    positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : laterOf(facts.positions, positions),
+    positions:
+      other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,
   };
 }

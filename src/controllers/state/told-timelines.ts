@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isBaselineOutdated } from '../../api/baseline-fields.ts';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { groupOf, NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
 import type { Baseline } from '../../domain/history/record.ts';
@@ -55,14 +55,9 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
 }
 
 function hasOnlyGrownLately(earlier: Baseline, baseline: Baseline): boolean {
-  const { startLsn, commitLsn, endLsn, generation, rescue, replacedBytes, conflict, decidedLsn, readAtMs } = earlier;
-  const isRecent = endLsn === baseline.endLsn || Math.abs(baseline.readAtMs - readAtMs) < POSITIONS_AGE_MS_MAX;
-  return (
-    isRecent &&
-    isDeepStrictEqual({ ...baseline, startLsn, generation, rescue, replacedBytes, conflict, decidedLsn }, baseline) &&
-    commitLsn <= baseline.commitLsn &&
-    endLsn <= baseline.endLsn
-  );
+  const isRecent =
+    earlier.endLsn === baseline.endLsn || Math.abs(baseline.readAtMs - earlier.readAtMs) < POSITIONS_AGE_MS_MAX;
+  return isRecent && !isBaselineOutdated(earlier, baseline);
 }
 
 function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | undefined {

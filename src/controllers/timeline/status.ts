@@ -1,3 +1,4 @@
+import { isEntryOutdated } from '../../api/baseline-fields.ts';
 import { bounds, cut } from '../../api/bounds.ts';
 import { CONDITION_TYPES } from '../../api/condition.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
@@ -20,7 +21,7 @@ import {
   stateOf,
 } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { formatLsn, parseLsn } from '../../domain/lsn.ts';
+import { formatLsn } from '../../domain/lsn.ts';
 import type { Plan } from '../../domain/recovery/plan.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
@@ -153,7 +154,7 @@ export function needsStatusUpdate(
   isTransientProgress = false,
 ): boolean {
   return (
-    hasGivenUpCommits(before, after) ||
+    isEntryOutdated(before.baseline, after.baseline) ||
     JSON.stringify(significantFields(before, isTransientProgress)) !==
       JSON.stringify(significantFields(after, isTransientProgress))
   );
@@ -172,21 +173,12 @@ export function awaitsAnnouncedRestart(
   return restarting !== undefined && JSON.stringify(rest(before)) === JSON.stringify(rest(after));
 }
 
-/** The next operator would otherwise miss commits whose loss was accepted. */
-function hasGivenUpCommits(...statuses: [before: SafekeeperTimelineStatus, after: SafekeeperTimelineStatus]): boolean {
-  const [before, after] = statuses.map(({ baseline }) => parseLsn(baseline?.highestCommitLsn ?? ''));
-  return before !== undefined && after !== undefined && after < before;
-}
-
 function significantFields(status: SafekeeperTimelineStatus, isTransientProgress: boolean): unknown {
   return [
     status.observedGeneration,
     isTransientProgress ? undefined : status.state,
     status.redundancy,
     [status.members, status.holders, status.deletedOn, status.isDeletedAtController, status.remedy],
-    // Absent in statuses of earlier versions, and 0/0 until a compute has written.
-    [status.baseline?.startLsn, status.baseline?.generation, status.baseline?.rescue, status.baseline?.replacedBytes],
-    status.baseline?.conflict?.length,
     status.replicas?.map(({ safekeeperId, state, generation, lostSince, processStartedAt }) => [
       safekeeperId,
       state,

@@ -170,37 +170,6 @@ function withOwed(known: KnownPosition, { state, status }: Replica, planned: Pla
   return hasWal(status) && flushLsn >= endLsn ? { ...known, lastLogTerm, flushLsn, commitLsn: owedLsn } : known;
 }
 
-/**
- * Of two stored copies of a timeline's positions, the one that was read later; the first if nothing tells them apart. The time
- * comes before the LSNs, because a decision takes a record back.
- */
-export function laterOf(one: Positions, other: Positions): Positions {
-  const ageOf = ({ baseline, replicas }: Positions) => [
-    baseline?.readAtMs ?? -1,
-    baseline?.replacedBytes ?? -1n,
-    baseline?.conflict?.length ?? 0,
-    baseline?.endLsn ??
-      [...replicas.values()].reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), INVALID_LSN),
-    baseline?.owedLsn ?? INVALID_LSN,
-  ];
-  const [first, second] = [ageOf(one), ageOf(other)];
-  const at = first.findIndex((part, index) => part !== second[index]);
-  return (second[at] ?? 0) > (first[at] ?? 0) ? other : one;
-}
-
-/**
- * Drops a copy of the positions that the ledger continues, whatever their times say: a clock may have been set back, and a
- * record only grows between two decisions.
- */
-export function unlessContinued(copy: Positions, { baseline: stored }: Positions): Positions {
-  const { baseline: own } = copy;
-  if (own === undefined || stored === undefined || (own.conflict ?? stored.conflict) !== undefined) return copy;
-  const isSameHistory = (['startLsn', 'rescue', 'decidedLsn', 'replacedBytes'] as const).every(
-    (name) => own[name] === stored[name],
-  );
-  return isSameHistory && stored.term >= own.term && stored.endLsn > own.endLsn ? NO_POSITIONS : copy;
-}
-
 /** The log that `force-donor` keeps. */
 export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
@@ -214,8 +183,16 @@ function isForced(plan: Plan): boolean {
   return decision !== undefined && !isSurvivorDecision(decision);
 }
 
+/** The baseline that these stored fields give, if any. */
+export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<KnownPosition>): Baseline | undefined {
+  const { startLsn, commitLsn, generation, endLsn, term, terms = [], readAtMs = 0 } = fields;
+  if (startLsn === undefined || commitLsn === undefined || generation === undefined) return undefined;
+  if (endLsn === undefined || term === undefined) return migrateBaseline({ startLsn, commitLsn, generation }, replicas);
+  return { ...fields, startLsn, commitLsn, generation, endLsn, term, terms, readAtMs };
+}
+
 /** The record of an earlier release has no terms. What its replicas had committed is the most that is known. */
-export function migrateBaseline(
+function migrateBaseline(
   stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,
   replicas: Iterable<KnownPosition>,
 ): Baseline {
