@@ -165,7 +165,8 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, fo
   if (before === undefined) return next;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
-    (before.conflict !== undefined && next.conflict === undefined);
+    (before.conflict !== undefined && next.conflict === undefined) ||
+    (next.decidedLsn !== before.decidedLsn && next.endLsn < before.endLsn);
   const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
   const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
   if (endLsn === INVALID_LSN) return next;
