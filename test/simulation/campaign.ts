@@ -1,3 +1,4 @@
+import { GRADES, gradeOf } from './checks/grades.ts';
 import { deal } from './deal.ts';
 import { type Entry, entryOf } from './entries.ts';
 import { type History, historyOf } from './history.ts';
@@ -61,7 +62,8 @@ export async function hunt({
 export async function judge(entry: Entry): Promise<Verdict> {
   const history = parseHistory(entry.history);
   const { failures, excuses, counts } = await attempt(history);
-  const [failure] = [...failures].map(([kind, detail]) => ({ kind, detail }));
+  const all = [...failures].map(([kind, detail]) => ({ kind, detail }));
+  const [failure] = GRADES.flatMap((grade) => all.filter(({ kind }) => gradeOf(kind) === grade));
   return { failure, excuses, counts, isRecommended: isRecommended(history.setup) };
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { deal, type Player } from './deal.ts';
 import { entryOf, parseEntries } from './entries.ts';
+import { KNOWN_SEEDS } from './known-seeds.ts';
 import { Thread } from './thread.ts';
 
 const ENTRIES = [1, 2, 3, 4, 5, 6].map(entryOf);
@@ -33,9 +34,23 @@ test.each([1, 2, 6])('%i players shrink the same failures, and give the same sum
     'Seed 4 explained',
     'Outside the assumption "Clocks agree": 1 histories',
     'FAILED 3 times, even: SEEDS=2,4,6',
+    'Harm: 3, Dead end: 0, Second best: 0',
     'Passed without any excuse: 1 of 4 histories with the recommended set-up, 1 of 2 others',
     '3 of 6 histories failed (1.0 hours, 21 requests, 6 raised terms, 12 copies)',
   ]);
+});
+
+test('second best and a known seed are printed, and fail nothing; that seed fails with any other fault', async () => {
+  const [seed, known] = [...KNOWN_SEEDS][0]!;
+  const played = async (kind: string) => {
+    const lines: string[] = [];
+    const judge = async () => ({ ...(await player().judge(entryOf(1))), failure: { kind, detail: '' } });
+    const failing = await deal([entryOf(seed)], [{ ...player(), judge }], 1, (line) => lines.push(line));
+    return [failing.size, lines.find((line) => line.includes(kind))?.split(' 1 times')[0]];
+  };
+  expect(await played(known)).toEqual([0, 'KNOWN']);
+  expect(await played('an incident takes too much advice')).toEqual([0, 'Second best']);
+  expect(await played('another')).toEqual([1, 'FAILED']);
 });
 
 test('without shrinking, each failure gets a line when it is found', async () => {

@@ -32,7 +32,8 @@ export async function deal(
       uncounted.delete(summary.count);
       summary.add(entry, verdict);
       const kind = verdict.failure?.kind;
-      if (kind !== undefined && summary.failing.get(kind)!.length <= shrunkMax) unexplained.push([entry, kind]);
+      const alike = summary.failing.get(kind ?? '') ?? [];
+      if (kind !== undefined && alike.at(-1) === entry && alike.length <= shrunkMax) unexplained.push([entry, kind]);
       if (summary.count % PROGRESS_INTERVAL === 0) print(summary.progress);
     }
   };

@@ -7,10 +7,11 @@ const simulator = await loadSimulator();
 const found = readFileSync(new URL('found.txt', import.meta.url), 'utf8')
   .split('\n\n')
   .slice(1)
-  .map((entry) => entry.split('\n'));
+  .map((entry) => [...entry.trim().split('\n'), ''].slice(0, 4));
 
-test.each(found)('%s', async (_about, history, undoing) => {
+test.each(found)('%s', async (_about, history, undoing, mark) => {
   expect(await simulator.failuresOf(history)).toEqual([]);
+  if (mark === 'spent') return;
   expect(await (await loadSimulator(JSON.parse(undoing))).failuresOf(history), 'without its mend').not.toEqual([]);
 });
 

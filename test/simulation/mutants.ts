@@ -42,7 +42,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['wipeWhileOneLags', 'wipe'],
   },
   'The fence': {
-    edits: [stub('recovery/fence', 'fenceTerm', 'given[0]')],
+    edits: [stub('term', 'fenceTerm', 'given[0]')],
     fails: 'a compute counts WAL that a copy lacks',
     needs: ['wipeAhead'],
   },
@@ -52,7 +52,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['wipeWhileOneLags'],
   },
   'Old votes': {
-    edits: [stub('recovery/fence', 'fenceTerm', '0n')],
+    edits: [stub('term', 'fenceTerm', '0n')],
     fails: 'a copy can vote twice',
     needs: ['wipeAfterVote'],
   },
@@ -223,7 +223,6 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     edits: [['domain/rescue/remote-history.ts', 'replacedBytes > 0n || replacedEndLsn !== undefined', 'false']],
     fails: 'the pageserver takes another history',
     needs: ['goBackBehindUploads'],
-    suits: ({ generations }) => generations === 'None',
   },
   'A missing timeline with generations is sealed': {
     edits: [['domain/start/start-rule.ts', 'return isManaged && (others.length', 'return false && (others.length']],

@@ -20,6 +20,8 @@ export interface Setup extends NeonOptions {
   readonly installedLate: boolean;
   /** With `spec.protection`; needs pods. */
   readonly isProtected: boolean;
+  /** Safekeepers never forget a commit position. Only saved histories have this, which were found before the model could. */
+  readonly savesAtOnce: boolean;
   readonly failurePolicy: 'Fail' | 'Ignore';
   /** With `restartPods`. The first step waits until all pods have `restore`. */
   readonly restartPods: boolean;
@@ -63,6 +65,7 @@ export const PLAIN_SETUP: Setup = {
   fencing: 'Always',
   installedLate: false,
   isProtected: false,
+  savesAtOnce: false,
   failurePolicy: 'Fail',
   restartPods: false,
   hasPolicies: false,

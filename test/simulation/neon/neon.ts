@@ -10,6 +10,7 @@ import { type Replica, Safekeeper } from './safekeeper.ts';
 import { Timeline } from './timeline.ts';
 
 export interface NeonOptions {
+  readonly savesAtOnce?: boolean;
   /** `OnSafekeepers`: timelines have them, but `neon.safekeepers` of computes does not begin with `g#N:`. */
   readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';
   /** From before June 2025: they never say "deleted", and a pull overrides a deletion. */
@@ -219,7 +220,8 @@ export class Neon extends EventEmitter<Events> {
   }
 
   private tick(): void {
-    for (const safekeeper of this.safekeepers) safekeeper.saveControlFiles(this.time.nowMs);
+    if (!this.options.savesAtOnce)
+      for (const safekeeper of this.safekeepers) safekeeper.saveControlFiles(this.time.nowMs);
     for (const timeline of this.timelines) {
       this.deliverRemovals(timeline);
       timeline.compute?.reconnect();

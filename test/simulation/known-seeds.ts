@@ -1,0 +1,14 @@
+/**
+ * Seeds of 1-500 that meet a fault under "Known faults" in docs/internals/safety.md, with the check that fails. A campaign prints them,
+ * and passes as long as they fail in this way only. Remove a seed when its fault is mended.
+ */
+export const KNOWN_SEEDS: ReadonlyMap<number, string> = new Map([
+  [91, 'the pageserver takes another history'],
+  [102, 'trouble lasts without advice'],
+  [246, 'the pageserver takes another history'],
+  [281, 'a rescue keeps less than was left'],
+  [283, 'the pageserver takes another history'],
+  [334, 'a sound timeline is retired'],
+  [376, 'a healthy timeline is fenced'],
+  [482, 'the pageserver takes another history'],
+]);
