@@ -41,6 +41,7 @@ export class Applier {
     this.release = new Recent(options);
   }
 
+  // oxlint-disable-next-line complexity
   async apply(round: Round, observed: Observed, plan: Plan, cluster: ScannedCluster | undefined): Promise<Applied> {
     const { client, clock } = this.options;
     const own = observed.budgets?.own;

@@ -106,7 +106,7 @@ describe.skipIf(!canRun || process.platform !== 'linux').each([
     return `${output.toString()}${errors}`.replaceAll(/\s+/g, ' ');
   }
   const status = (path: string) => kubectl(`get skc neon -o jsonpath={.status.${path}}`);
-  const pods = async () => JSON.parse(await kubectl('get pods -o json')).items as any[];
+  const pods = async () => JSON.parse(await kubectl('get pods -o json')).items;
   const images = async () => (await pods()).map(({ spec }) => spec.initContainers?.[0].image ?? 'none').join();
   const deletePods = () => kubectl('delete pods --all');
   const changeDirectory = (to: string) => kubectl(`set env statefulset/sk deployment/third DATA=${to}`);

@@ -73,7 +73,7 @@ export async function writePolicy(
   }
   if (expressions.length > 0) {
     // Only an apply can create an object under a permission that names it.
-    if (!semanticEqual(expressions, before) || present?.metadata.ownerReferences?.[0]?.uid !== owner.uid)
+    if (!semanticEqual(expressions, before) || ownerOf(present?.metadata) !== owner.uid)
       await client.apply(
         policies,
         { metadata: { ...metadata, ...unchanged }, spec: specOf(expressions) },
@@ -81,7 +81,7 @@ export async function writePolicy(
         signal,
       );
     const binding = await unlessMissing(client.get(bindings, at, signal));
-    if (binding?.metadata.ownerReferences?.[0]?.uid !== owner.uid)
+    if (ownerOf(binding?.metadata) !== owner.uid)
       await client.apply(bindings, { metadata, spec: { policyName: at.name } }, APPLY, signal);
   }
   if (!fits)
@@ -114,4 +114,8 @@ function typesOf(version: string): [ResourceType<Policy>, ResourceType] {
     { ...common, plural: PLURAL, kind: 'MutatingAdmissionPolicy' },
     { ...common, plural: 'mutatingadmissionpolicybindings', kind: 'MutatingAdmissionPolicyBinding' },
   ];
+}
+
+function ownerOf(metadata?: { readonly ownerReferences?: ReadonlyArray<{ readonly uid?: string }> | undefined }) {
+  return metadata?.ownerReferences?.[0]?.uid;
 }
