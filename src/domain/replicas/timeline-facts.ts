@@ -192,7 +192,7 @@ export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<K
 }
 
 /** The record of an earlier release has no terms. What its replicas had committed is the most that is known. */
-function migrateBaseline(
+export function migrateBaseline(
   stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,
   replicas: Iterable<KnownPosition>,
 ): Baseline {
