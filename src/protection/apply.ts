@@ -41,26 +41,19 @@ export class Applier {
     this.release = new Recent(options);
   }
 
-  // oxlint-disable-next-line complexity
   async apply(round: Round, observed: Observed, plan: Plan, cluster: ScannedCluster | undefined): Promise<Applied> {
-    const { client, clock } = this.options;
+    const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
     // An open budget selects by a label. So it opens after pods have got that, and closes before one loses it.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
-    const written = await attempt(round, 'manage the PodDisruptionBudget', async () => {
-      const owner = typeof budget === 'object' ? await this.registrar.ownerFor(round, observed) : undefined;
-      return await applyBudget(client, round.object, own, budget, round.signal, owner).catch((error: unknown) => ({
-        refusal: refusalIn(error),
-      }));
-    });
+    const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
+      this.writeBudget(round, observed, budget),
+    );
     const budgetRefusal = typeof written === 'object' ? written.refusal : undefined;
     if (!opens) await markPods();
-    const registrations =
-      plan.webhook === 'Keep'
-        ? 'Kept'
-        : await this.registrar.register(round, { ...observed, withheld: plan.withheld }, plan.webhook);
+    const registrations = await this.register(round, observed, plan);
     const { restart } = plan;
     const isLocked = budgetRefusal !== undefined ? observed.evictionWebhook?.kind === 'Answers' : written !== undefined;
     const isDue =
@@ -89,6 +82,18 @@ export class Applier {
           )
         : undefined,
     };
+  }
+
+  private async writeBudget(round: Round, observed: Observed, budget: Plan['budget']) {
+    const owner = typeof budget === 'object' ? await this.registrar.ownerFor(round, observed) : undefined;
+    const own = observed.budgets?.own;
+    return await applyBudget(this.options.client, round.object, own, budget, round.signal, owner).catch(
+      (error: unknown) => ({ refusal: refusalIn(error) }),
+    );
+  }
+
+  private async register(round: Round, observed: Observed, { webhook, withheld }: Plan) {
+    return webhook === 'Keep' ? 'Kept' : await this.registrar.register(round, { ...observed, withheld }, webhook);
   }
 
   /** Only the status of a timeline shows that its compute has lost a safekeeper, and a periodic read may be an hour old. */

@@ -6,7 +6,6 @@ export const KNOWN_SEEDS: ReadonlyMap<number, string> = new Map([
   [91, 'the pageserver takes another history'],
   [102, 'trouble lasts without advice'],
   [246, 'the pageserver takes another history'],
-  [281, 'a rescue keeps less than was left'],
   [283, 'the pageserver takes another history'],
   [334, 'a sound timeline is retired'],
   [376, 'a healthy timeline is fenced'],

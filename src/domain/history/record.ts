@@ -163,13 +163,15 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 /** The next record with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
+  const size = BigInt(SEGMENT_BYTES);
+  // Only whole segments are uploaded. To doubt remote storage for less would cost a later rescue its WAL.
+  const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
     (before.conflict !== undefined && next.conflict === undefined) ||
-    (next.decidedLsn !== before.decidedLsn && next.endLsn < before.endLsn);
+    hasGivenUpSegment;
   const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
   const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
   if (endLsn === INVALID_LSN) return next;
-  const size = BigInt(SEGMENT_BYTES);
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
 }
