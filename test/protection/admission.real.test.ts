@@ -152,9 +152,13 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await poll(messages).not.toContain('Cannot try the next pod');
   });
 
-  test('a container that a policy refuses is withheld, also while a quota is used up', async () => {
+  test('a container that a policy refuses is withheld only with Ignore, also while a quota is used up', async () => {
+    const set = (policy: string) =>
+      kubectl(`patch skc neon --type=merge -p {"spec":{"protection":{"failurePolicy":"${policy}"}}}`);
     await demand('strict', '!has(object.spec.initContainers)');
     await poll(findings).toContain('RestoreRefused');
+    await poll(injected).toContain('not here');
+    await set('Ignore');
     await poll(injected).toBe('');
     await kubectl('create quota full --hard=pods=3');
     await kubectl(
@@ -164,6 +168,7 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await kubectl('delete validatingadmissionpolicybinding strict');
     await poll(findings).not.toMatch(/Refused|WebhookUnavailable/);
     await kubectl('delete quota full');
+    await set('Fail');
     await poll(injected).toBe('operator:7');
   });
 
