@@ -42,7 +42,7 @@ export const TIMELINE_RESOURCE = resource(TIMELINE_NAMES);
 export const annotations = {
   /** On a timeline: id of the proposal to run. */
   approve: 'safekeeper.dev/approve',
-  /** On a timeline: id of a proposal to run although WAL may be lost ("A lost quorum" in docs/internals/safety.md). */
+  /** On a timeline: id of a proposal to run although WAL may be lost ("A lost quorum" in docs/internals/recovery.md). */
   forceDonor: 'safekeeper.dev/force-donor',
   /** On a timeline: the decision to carry out the plan in its `status.rescue`. */
   rescue: 'safekeeper.dev/rescue',

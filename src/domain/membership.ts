@@ -47,7 +47,7 @@ export function quorumSize(memberCount: number): number {
 
 /**
  * Number of members with their own history that a recovery must have read, so that they include a holder of every
- * acknowledged record and a voter of every won term ("The witness bound" in docs/internals/safety.md): 2 of 3, 3 of 5.
+ * acknowledged record and a voter of every won term ("The witness bound" in docs/internals/recovery.md): 2 of 3, 3 of 5.
  */
 export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;

@@ -97,7 +97,7 @@ export interface RecordedReplica {
 
 /**
  * Whether a safekeeper's disk has the files that a snapshot needs ("No witness without its WAL" in
- * docs/internals/safety.md).
+ * docs/internals/recovery.md).
  */
 export type DiskEvidence =
   | { readonly kind: 'Complete' }
@@ -117,7 +117,7 @@ export type DiskEvidence =
   /** The safekeeper has no such API, or the timeline is offloaded or uninitialized. */
   | { readonly kind: 'NotApplicable' };
 
-/** Space on a recipient's file system in bytes ("Free space first" in docs/internals/safety.md). */
+/** Space on a recipient's file system in bytes ("Free space first" in docs/internals/recovery.md). */
 export type SpaceEvidence = MeasuredSpace | { readonly kind: 'NotOffered' };
 
 export interface MeasuredSpace {
@@ -141,7 +141,7 @@ export interface Placement {
 
 /**
  * What the storage controller says of a timeline on a safekeeper, read after the loss was seen ("No resurrection" in
- * docs/internals/safety.md). `Deleted`: its tenant does not have it any more.
+ * docs/internals/recovery.md). `Deleted`: its tenant does not have it any more.
  */
 export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | Placement;
 

@@ -32,7 +32,7 @@ export interface RecoveryQuestion {
 
 export interface ReplicaJudgement {
   readonly id: SafekeeperId;
-  /** Only `Present` replicas have their own history; docs/internals/safety.md explains the other states. */
+  /** Only `Present` replicas have their own history; docs/internals/recovery.md explains the other states. */
   readonly state: ReplicaStateKind;
   /** Why it is not `Present`, for people; empty when it is. */
   readonly message: string;

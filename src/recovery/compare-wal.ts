@@ -7,7 +7,7 @@ import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WalRange } from '../safekeeper/http-api/wal-digest.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 
-// "Equal bytes" in docs/internals/safety.md. Committed WAL is the same on all members, so different digests prove
+// "Equal bytes" in docs/internals/recovery.md. Committed WAL is the same on all members, so different digests prove
 // damage.
 
 /** What record checksums say. `Odd`: only a byte without a checksum is unusual. */

@@ -13,7 +13,7 @@ type Client = Pick<SafekeeperClient, 'walPlacement' | 'walDigest'>;
 
 /**
  * Checks whether a safekeeper can read the WAL that it reports ("No witness without its WAL" in
- * docs/internals/safety.md). A safekeeper that lost WAL files still starts and reports its position, and a compute may
+ * docs/internals/recovery.md). A safekeeper that lost WAL files still starts and reports its position, and a compute may
  * make it create new files full of zeros. So this reads a few small ranges of WAL that was not uploaded; uploaded WAL
  * would be read from remote storage. An offloaded timeline is skipped, unless `bringsBack` allows the safekeeper to
  * download it. Throws a Failure when the safekeeper is unreachable.

@@ -50,9 +50,9 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly baseline?: Baseline | undefined;
   /** Id of a proposal that a person has accepted with `force-donor`. */
   readonly acceptedLoss?: string | undefined;
-  /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
+  /** Free space on our own disk; see "Free space first" in docs/internals/recovery.md. */
   readonly measureSpace: (signal: AbortSignal) => Promise<SpaceEvidence>;
-  /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
+  /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/recovery.md). */
   readonly readOwnership: (question: Question, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
   /**
    * Whether the operator names us as a member. Then only a copy needs the timeline's placement, of which the storage

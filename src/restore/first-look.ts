@@ -68,7 +68,7 @@ interface Departure {
 
 /**
  * Compares the disk with what peers and operator know. Moves replicas to quarantine whose timelines have moved to other
- * safekeepers while it was away ("Old disks" in docs/internals/safety.md); without a response a replica stays. The caller holds
+ * safekeepers while it was away ("Old disks" in docs/internals/recovery.md); without a response a replica stays. The caller holds
  * the lock. Throws the signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
  */
 export async function takeFirstLook(given: Options, signal: AbortSignal): Promise<FirstLook> {

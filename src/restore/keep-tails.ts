@@ -18,7 +18,7 @@ const TAILS_TIMEOUT_MS = 3_000;
 
 /**
  * Copies WAL to quarantine that a compute may truncate and no peer knows to be committed ("The last copy stays" in
- * docs/internals/safety.md). `ids` are the replicas that the safekeeper starts with. Returns those that must not start, because
+ * docs/internals/starts.md). `ids` are the replicas that the safekeeper starts with. Returns those that must not start, because
  * a peer contradicts them and the copy has failed. Throws only the signal's reason.
  */
 export async function keepTails(

@@ -26,7 +26,7 @@ export function ownStatus({ controlFile, flushLsn }: Pick<Timeline, 'controlFile
 }
 
 /**
- * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/internals/safety.md). The
+ * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/internals/histories.md). The
  * rules then decide by their statuses.
  */
 export function mayBeHollow({ flushLsn }: Timeline, known: KnownTimeline): boolean {

@@ -104,7 +104,7 @@ export async function moveToQuarantine(
 
 /**
  * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. Their successors must not vote in
- * these again ("Old votes" in docs/internals/safety.md). The control files identify the timelines, not the names of
+ * these again ("Old votes" in docs/internals/recovery.md). The control files identify the timelines, not the names of
  * directories; unreadable ones are ignored. Throws a Failure `DiskFailed` when a directory cannot be read.
  */
 export async function readQuarantinedTerms(files: FileSystem, dataDirectory: string): Promise<Map<string, Term>> {

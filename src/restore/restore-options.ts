@@ -72,14 +72,14 @@ export interface RestoreOptions {
   readonly onFailure?: (failure: RestoreFailure | undefined) => void;
   /** Command by which a user starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
-  /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/safety.md). */
+  /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/recovery.md). */
   readonly storageController: StorageControllerClient | undefined;
   /**
    * Reads a person's list, which replaces the peers' and the storage controller's. Called only when there is something
    * to do.
    */
   readonly readList: ((signal: AbortSignal) => Promise<readonly TenantTimelineId[]>) | undefined;
-  /** Members of timelines without a membership configuration ("Generations" in docs/internals/safety.md). */
+  /** Members of timelines without a membership configuration ("Generations" in docs/internals/recovery.md). */
   readonly declared: readonly SafekeeperId[] | undefined;
   /** Without `declared`: the sets of members that the operator has seen. */
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;

@@ -67,7 +67,7 @@ interface KnownPeer {
 }
 
 /**
- * Reads which safekeeper responds at an address ("Verified ids" in docs/internals/safety.md), once for all pulls that
+ * Reads which safekeeper responds at an address ("Verified ids" in docs/internals/recovery.md), once for all pulls that
  * begin together.
  */
 export class PeerIds {

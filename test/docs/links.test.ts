@@ -77,12 +77,13 @@ test('every page that the code or a manifest names exists, and is not just a for
   expect(links.filter((link) => isBroken(link) || dirname(link) === 'docs')).toEqual([]);
 });
 
-test('every safety rule that a comment names is in docs/internals/safety.md', () => {
-  const rules = read('docs/internals/safety.md');
+test('every safety rule that a comment names is on the page that it names', () => {
   const cited = [...filesIn('src', '.ts'), ...filesIn('test', '.ts')].flatMap((file) => {
     const text = read(file).replaceAll(/\s*\n\s*(?:\*|\/\/)?\s*/g, ' ');
-    return [...text.matchAll(/"([^"]+)" in docs\/internals\/safety\.md/g)].map(([, rule = '']) => ({ file, rule }));
+    return [...text.matchAll(/"([^"]+)" in (docs\/internals\/(?:safety|recovery|histories|rescue|starts)\.md)/g)].map(
+      ([, rule, page]) => ({ file, rule, page }),
+    );
   });
   expect(cited.length).toBeGreaterThan(20);
-  expect(cited.filter(({ rule }) => !rules.includes(`**${rule}**`))).toEqual([]);
+  expect(cited.filter(({ rule, page }) => !read(page).includes(`**${rule}**`))).toEqual([]);
 });

@@ -6,7 +6,7 @@ import { NO_MEMBERSHIP } from './neon/membership.ts';
 import { Postgres } from './neon/postgres.ts';
 import { Timeline } from './neon/timeline.ts';
 
-// "Branches" in docs/internals/safety.md. The first timeline is the ancestor, whose last WAL is given up.
+// "Branches" in docs/internals/rescue.md. The first timeline is the ancestor, whose last WAL is given up.
 
 const ONE = { ...TYPICAL, timelines: 1 } as const;
 const UNPROTECTED = { ...ONE, isProtected: false } as const;

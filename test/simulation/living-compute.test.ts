@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { scenario } from './play.ts';
 import type { World } from './world.ts';
 
-// A majority of the disks is lost. "A compute's survivor" in docs/internals/safety.md must tell the compute from the broker.
+// A majority of the disks is lost. "A compute's survivor" in docs/internals/recovery.md must tell the compute from the broker.
 
 /** Each safekeeper sleeps for a second after it has published its horizon, and all take that `delayMs` later. */
 function addBroker({ neon, time }: World, delayMs: number): void {

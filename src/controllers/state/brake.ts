@@ -18,7 +18,7 @@ interface Derived {
   readonly reason: string | undefined;
 }
 
-/** The storm brake of one cluster (docs/internals/safety.md). It follows the table by itself: nobody has to update it. */
+/** The storm brake of one cluster (docs/internals/recovery.md). It follows the table by itself: nobody has to update it. */
 export class Brake {
   private readonly table: TimelineTable;
   private readonly onSwitch: () => void;

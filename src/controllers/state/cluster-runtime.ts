@@ -191,7 +191,7 @@ export class ClusterRuntime {
     return { ...this.inventory, views: new Map(views) };
   }
 
-  /** Why no recovery may start, if so ("The storm brake" in docs/internals/safety.md). */
+  /** Why no recovery may start, if so ("The storm brake" in docs/internals/recovery.md). */
   get brake(): string | undefined {
     return this.stormBrake.reason(this.spec);
   }

@@ -7,7 +7,7 @@ import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// "The pageserver's history" in docs/internals/safety.md.
+// "The pageserver's history" in docs/internals/histories.md.
 
 /** Adds `isWithinRecord` to the position of a pageserver that stands still before the end of the replicas. */
 export async function checkPageserverHistory(

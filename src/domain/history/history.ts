@@ -3,7 +3,7 @@ import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term, type TermHistory, type TermLsn } from '../term.ts';
 
-// "One history" in docs/internals/safety.md. A term has one leader, so two logs have the same record at a position if the same
+// "One history" in docs/internals/histories.md. A term has one leader, so two logs have the same record at a position if the same
 // term wrote it in both. LSNs alone never say that.
 
 /** The committed WAL of a timeline, without its bytes. */

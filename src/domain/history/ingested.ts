@@ -2,7 +2,7 @@ import type { SafekeeperId, TimelineId } from '../ids.ts';
 import type { Lsn } from '../lsn.ts';
 import type { Log } from './history.ts';
 
-// What the pageserver shows of a timeline's history ("The pageserver's position" in docs/internals/safety.md).
+// What the pageserver shows of a timeline's history ("The pageserver's position" in docs/internals/histories.md).
 
 /** The lowest and the highest `last_record_lsn` of a timeline's shards. */
 export interface Ingested {

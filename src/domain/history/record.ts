@@ -16,7 +16,7 @@ import {
 } from './history.ts';
 import { hasFed, type Ingested } from './ingested.ts';
 
-// What is stored of a timeline's history, and how that follows Neon ("One history" in docs/internals/safety.md).
+// What is stored of a timeline's history, and how that follows Neon ("One history" in docs/internals/histories.md).
 
 /** The one record of a timeline's history. It outlives its replicas. */
 export interface Baseline extends History {

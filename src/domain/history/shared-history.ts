@@ -18,7 +18,7 @@ export interface WrittenLog {
   readonly flushLsn: Lsn;
 }
 
-/** Whether `log` begins with the bytes of `prefix` ("The confirmed prefix" in docs/internals/safety.md). */
+/** Whether `log` begins with the bytes of `prefix` ("The confirmed prefix" in docs/internals/recovery.md). */
 export function continues(log: WrittenLog, prefix: WrittenLog): boolean {
   const endLsn = minLsn(log.flushLsn, prefix.flushLsn);
   return sharedEnd(log.termHistory, prefix.termHistory, endLsn) === prefix.flushLsn;

@@ -5,7 +5,7 @@ import { type Answer, answersOf, type Observation, type Reading } from '../obser
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 
-// "Deleted means deleted" in docs/internals/safety.md.
+// "Deleted means deleted" in docs/internals/recovery.md.
 
 /**
  * Safekeepers whose "deleted" counts, whether they say it now or said it before. That of a safekeeper which the timeline

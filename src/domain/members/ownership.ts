@@ -8,7 +8,7 @@ import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
 import { RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
-// "No resurrection" in docs/internals/safety.md: a storage controller, where there is one, decides whether a replica is
+// "No resurrection" in docs/internals/recovery.md: a storage controller, where there is one, decides whether a replica is
 // missing.
 
 /** The storage controller is asked last, because every request costs it a look into its database. */
@@ -64,7 +64,7 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 
 /**
  * Whether a timeline has moved to other safekeepers since the replica with the generation `own` was written ("Old disks"
- * in docs/internals/safety.md). With `own` undefined: whether it may have.
+ * in docs/internals/recovery.md). With `own` undefined: whether it may have.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);

@@ -3,7 +3,7 @@ import type { Answer, Observation } from '../observation.ts';
 
 /**
  * Safekeepers that are gone for good, with those that take their places in timelines without a membership configuration
- * ("Replaced safekeepers" in docs/internals/safety.md).
+ * ("Replaced safekeepers" in docs/internals/recovery.md).
  */
 export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
 

@@ -5,7 +5,7 @@ import { areMajority } from '../membership.ts';
 import type { ProcessStart, ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term } from '../term.ts';
 
-// "The fence" in docs/internals/safety.md: a proposer counts the acknowledgements of a lost replica until it is elected
+// "The fence" in docs/internals/recovery.md: a proposer counts the acknowledgements of a lost replica until it is elected
 // again. Raising the witnesses' terms forces that election.
 
 /** A term that witnesses are raised to, and the losses that it covers. */

@@ -57,7 +57,7 @@ export interface PlanInput {
   readonly ownRecipient: SafekeeperId | undefined;
   /** Result of `donorTurn`. */
   readonly donorTurn: number;
-  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/safety.md). */
+  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/recovery.md). */
   readonly brake: string | undefined;
   /** Monotonic time in ms, of the same clock as `memory`. */
   readonly nowMs: number;
@@ -196,7 +196,7 @@ export type Plan =
       readonly repair?: SealRepair;
       readonly reason: BlockedReason;
       readonly message: string;
-      /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/safety.md). */
+      /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/recovery.md). */
       readonly proposal: Proposal | undefined;
       readonly remedy?: Remedy | undefined;
     });

@@ -30,7 +30,7 @@ export interface RecoveryIntent {
   /** End of the planned donor's log. The donor itself is chosen again behind the fence. */
   readonly planned: LogEnd;
   readonly snapshotSizeBytes: number;
-  /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/safety.md). */
+  /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
   /** The fence is a term that all witnesses have, so it raises nobody and must not be remembered. */
   readonly isUnfenced?: true;
@@ -52,7 +52,7 @@ export interface Proposal {
 }
 
 /**
- * Checks "The witness bound" in docs/internals/safety.md for every member set. A new member that is still without data
+ * Checks "The witness bound" in docs/internals/recovery.md for every member set. A new member that is still without data
  * need not respond: it cannot be the only one that knows of a commit.
  */
 export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {

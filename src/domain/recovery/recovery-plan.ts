@@ -264,7 +264,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
   );
 }
 
-/** "A lost quorum" in docs/internals/safety.md: never without a person, and every other rule still applies. */
+/** "A lost quorum" in docs/internals/recovery.md: never without a person, and every other rule still applies. */
 function planQuorumLost(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(

@@ -8,7 +8,7 @@ export interface LostReplica extends TenantTimelineId {
   readonly sinceMs: number;
 }
 
-/** The cluster at the last inventory ("The storm brake" in docs/internals/safety.md). */
+/** The cluster at the last inventory ("The storm brake" in docs/internals/recovery.md). */
 export interface StormInput {
   readonly safekeeperCount: number;
   readonly unreachableCount: number;

@@ -6,7 +6,7 @@ import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
-// "A compute's survivor" in docs/internals/safety.md. Only a stopped safekeeper makes this copy, for itself.
+// "A compute's survivor" in docs/internals/recovery.md. Only a stopped safekeeper makes this copy, for itself.
 //
 // A safekeeper lists a compute whose machine has died as streaming for ten minutes, so that proves nothing. A living one sends
 // a message every second, which a probe can hear.

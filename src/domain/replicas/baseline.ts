@@ -15,7 +15,7 @@ import type { ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // Replicas that all went back in time, or that a compute has created again, agree with each other. Only what was read before
-// shows that commits are missing ("One history" in docs/internals/safety.md).
+// shows that commits are missing ("One history" in docs/internals/histories.md).
 
 /** Why a replica with this log must not vote, if the record shows that. */
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {

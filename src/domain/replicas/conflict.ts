@@ -15,7 +15,7 @@ import {
   writerAt,
 } from '../history/history.ts';
 
-// "Two histories" in docs/internals/safety.md. Logs that have committed different WAL at one position prove a loss. Neither a
+// "Two histories" in docs/internals/histories.md. Logs that have committed different WAL at one position prove a loss. Neither a
 // higher term nor a majority says which of them the pageserver has, so the record ends where they part.
 
 /** The link to the previous record ends within so many bytes behind that record. */

@@ -9,7 +9,7 @@ import { type Baseline, baselineFrom } from '../history/record.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// "The pageserver's position" in docs/internals/safety.md. Replicas that only the pageserver has shown to be hollow fit it again
+// "The pageserver's position" in docs/internals/histories.md. Replicas that only the pageserver has shown to be hollow fit it again
 // after its crash. So they owe its position, as if they had committed it. The record cannot end there, because its terms are unknown.
 
 /** The position that the pageserver or a horizon shows, if neither the record nor a replica has it and the quorum is lost. */

@@ -6,7 +6,7 @@ import { witnessBound } from '../membership.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica } from './replica-state.ts';
 
-// Judges replicas by what the pageserver has ("The pageserver's position" in docs/internals/safety.md).
+// Judges replicas by what the pageserver has ("The pageserver's position" in docs/internals/histories.md).
 
 /** Whether the pageserver can go on from this replica, and a compute start on it. */
 export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {

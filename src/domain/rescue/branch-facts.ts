@@ -6,7 +6,7 @@ import { type Log, relate } from '../history/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
 import type { BranchPoint } from '../history/ingested.ts';
 
-// "Branches" in docs/internals/safety.md. Once another history has passed a branch point, nothing in Neon shows the loss.
+// "Branches" in docs/internals/rescue.md. Once another history has passed a branch point, nothing in Neon shows the loss.
 
 /** The part of a timeline's record that says what was built on WAL that is given up. No later decision resets it. */
 export interface BranchFacts {

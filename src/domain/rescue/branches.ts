@@ -3,7 +3,7 @@ import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 
-// "Branches" in docs/internals/safety.md. A branch reads its ancestor at the branch point, whatever history has got there.
+// "Branches" in docs/internals/rescue.md. A branch reads its ancestor at the branch point, whatever history has got there.
 
 /** What a timeline's rescue, or the plan for one, says of its branches. */
 export interface LostBranches {

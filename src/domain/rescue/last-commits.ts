@@ -2,7 +2,7 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { beginsLater } from '../history/history.ts';
 import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.ts';
 
-// "The last commits" in docs/internals/safety.md. The record is always older than the loss, so a plan that keeps all of it may
+// "The last commits" in docs/internals/rescue.md. The record is always older than the loss, so a plan that keeps all of it may
 // still give commits up.
 
 /** The last read of a quorum that nobody was writing to. */

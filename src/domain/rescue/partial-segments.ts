@@ -3,7 +3,7 @@ import type { Baseline } from '../history/record.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import type { Seed } from './seed.ts';
 
-// Which partial segments in remote storage continue a seed ("A rescue" in docs/internals/safety.md). Nobody deletes those of a
+// Which partial segments in remote storage continue a seed ("A rescue" in docs/internals/rescue.md). Nobody deletes those of a
 // lost disk, so there may be some of every history that the timeline has had.
 
 /** What the name of a partial segment says of the log that it is from. */

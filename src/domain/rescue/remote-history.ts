@@ -4,7 +4,7 @@ import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
 // Whole segments name no term, and neither does a pageserver. So only the record can show that remote storage may not continue
-// the pageserver's history ("A rescue" in docs/internals/safety.md).
+// the pageserver's history ("A rescue" in docs/internals/rescue.md).
 
 /** The pageserver's position, and the time of its last commit by the compute's clock. */
 export interface LastCommit {

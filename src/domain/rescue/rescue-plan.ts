@@ -19,7 +19,7 @@ import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-posi
 import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed } from './seed.ts';
 
-// What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
+// What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/rescue.md).
 
 /** What a rescue knows beyond the input of an ordinary plan. */
 export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {

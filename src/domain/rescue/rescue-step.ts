@@ -18,7 +18,7 @@ import { feed, probe, replay, seed, upload } from './reseed.ts';
 import { isRelay } from './seed.ts';
 import { findCompute, resume } from './take-over.ts';
 
-// The next step of a rescue that was decided ("A rescue" in docs/internals/safety.md). Each follows from what is observed now
+// The next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each follows from what is observed now
 // and from what the status has stored, so another operator goes on where one has crashed.
 
 type Phase = (input: RescueInput, rescue: Rescue) => RescueStep | undefined;

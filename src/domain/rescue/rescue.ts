@@ -14,7 +14,7 @@ import type { Seed } from './seed.ts';
 
 // What a rescue stores, and the steps that it can take.
 
-/** The phases, and those that may follow each. docs/internals/safety.md has the diagram. */
+/** The phases, and those that may follow each. docs/internals/rescue.md has the diagram. */
 export const TRANSITIONS = {
   Uploading: ['Feeding', 'Copying', 'Probing', 'Replaying', 'Seeding', 'Abandoned', 'Retired'],
   Feeding: ['Uploading', 'Feeding', 'Abandoned', 'Retired'],

@@ -8,7 +8,7 @@ import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../h
 import type { Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
-// What the operator's record says of the replicas of a stopped safekeeper ("One history" in docs/internals/safety.md).
+// What the operator's record says of the replicas of a stopped safekeeper ("One history" in docs/internals/histories.md).
 
 /** Why the replica must not vote, if the record shows that. No peer has to respond for it, or can speak for the replica. */
 export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {

@@ -35,7 +35,7 @@ export interface PeerPositions {
   readonly peerHorizonLsn: Lsn;
 }
 
-/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/safety.md). */
+/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/histories.md). */
 export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
   return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
 }

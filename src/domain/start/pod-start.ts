@@ -1,4 +1,4 @@
-// "Starts in pods" in docs/internals/safety.md: who a pod's safekeeper is, and whether its roster can be trusted.
+// "Starts in pods" in docs/internals/starts.md: who a pod's safekeeper is, and whether its roster can be trusted.
 
 /** The parts of a roster that say whose it is. */
 export interface RosterAddress {

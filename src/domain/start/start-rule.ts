@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import type { Observation } from '../observation.ts';
 import type { ReplicaStateKind } from '../replicas/replica-state.ts';
 
-// "Complete or sealed" in docs/internals/safety.md: when a stopped safekeeper may start, and what must not vote then.
+// "Complete or sealed" in docs/internals/starts.md: when a stopped safekeeper may start, and what must not vote then.
 
 /** What is on the disk of a timeline that could not be made complete. */
 export type OwnState =

@@ -1,7 +1,7 @@
 import { minLsn } from '../lsn.ts';
 import { historyOf, type Log, relate } from '../history/history.ts';
 
-// "The last copy stays" in docs/internals/safety.md. A replica's *tail* is its WAL after the commit position in its control file.
+// "The last copy stays" in docs/internals/starts.md. A replica's *tail* is its WAL after the commit position in its control file.
 // Neon saves that position only every five minutes, so a tail may have acknowledged commits. A compute may still truncate it.
 
 /**

@@ -12,7 +12,7 @@ import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// "A node that is gone" in docs/internals/safety.md. Each step follows from the stored decision and from the objects as they are,
+// "A node that is gone" in docs/internals/starts.md. Each step follows from the stored decision and from the objects as they are,
 // so whoever comes after a crash goes on.
 
 export type DiskStep =

@@ -46,7 +46,7 @@ interface TenantReading {
 
 /**
  * Asks a storage controller without lists of safekeepers' timelines about single timelines ("No resurrection" in
- * docs/internals/safety.md): whether the tenant still has the timeline, and which safekeepers it has. Both are
+ * docs/internals/recovery.md): whether the tenant still has the timeline, and which safekeepers it has. Both are
  * optional, because they need more than the usual token.
  */
 export class ControllerCache {

@@ -26,7 +26,7 @@ export interface SpaceMeasurement extends MeasuredSpace {
 }
 
 /**
- * Free space on one recipient's disk ("Free space first" in docs/internals/safety.md), shared by all copies to it. Each copy
+ * Free space on one recipient's disk ("Free space first" in docs/internals/recovery.md), shared by all copies to it. Each copy
  * reserves its size until it has ended. Otherwise several copies together could fill the disk.
  */
 export class DiskSpace {

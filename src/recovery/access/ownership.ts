@@ -43,7 +43,7 @@ export interface OwnershipOptions {
 }
 
 /**
- * What the storage controller says of timelines ("No resurrection" in docs/internals/safety.md): its list for each
+ * What the storage controller says of timelines ("No resurrection" in docs/internals/recovery.md): its list for each
  * safekeeper, or its response about a single timeline when it has no such lists. When a list fails, the previous one
  * stays, which is soon too old to permit anything. A missing response never counts as "no".
  */

@@ -16,7 +16,7 @@ export interface SafekeeperAccess<Client extends WalClient = WalClient> {
   /** Without a trailing slash. */
   readonly url: string;
   readonly client: Client;
-  /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/safety.md). */
+  /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/recovery.md). */
   readonly identity: SharedReading<NodeStatus>;
   /** Checks whether it can read its WAL. */
   readonly disk: DiskProbes;

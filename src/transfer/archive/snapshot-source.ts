@@ -33,7 +33,7 @@ export interface SnapshotSource {
 
 /**
  * Requests a snapshot from a safekeeper or an agent. It first reads the donor's id, which must not be the recipient's
- * ("Verified ids" in docs/internals/safety.md), then has the donor persist its state if the token allows that, and reads
+ * ("Verified ids" in docs/internals/recovery.md), then has the donor persist its state if the token allows that, and reads
  * the timeline's status. Failures: those of the client, `SnapshotToItself`, `TimelineNotFound`, `StatusUnknown`.
  */
 export async function requestSnapshot(

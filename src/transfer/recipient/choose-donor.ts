@@ -11,7 +11,7 @@ export interface IdentifiedPeer extends PeerStatus {
 /**
  * Reads each peer's safekeeper id, all at once. It leaves out peers that do not report one, the recipient itself (a
  * snapshot from oneself can empty the object that it copies), and different hosts with the same id: see "Verified ids"
- * in docs/internals/safety.md. The same host given twice is one peer.
+ * in docs/internals/recovery.md. The same host given twice is one peer.
  */
 export async function identifyPeers(
   peers: readonly PeerStatus[],
@@ -54,7 +54,7 @@ export function chooseDonor(peers: readonly IdentifiedPeer[], statuses: readonly
   return best.peer;
 }
 
-/** The highest term that any peer is known to have voted in ("Old votes" in docs/internals/safety.md). */
+/** The highest term that any peer is known to have voted in ("Old votes" in docs/internals/recovery.md). */
 export function termFloor(peers: readonly PeerStatus[]): Term {
   return peers.reduce((floor, peer) => maxTerm(floor, peer.status.term), INITIAL_TERM);
 }

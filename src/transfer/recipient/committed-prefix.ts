@@ -37,7 +37,7 @@ export interface Completion extends Omit<PatchRequest, 'controlFile'> {
 
 /**
  * Committed WAL that was copied before the fence, so that little is left to copy while commits may pause ("The confirmed
- * prefix" in docs/internals/safety.md). It has no control file, and is never a replica by itself. Disposing it removes it.
+ * prefix" in docs/internals/recovery.md). It has no control file, and is never a replica by itself. Disposing it removes it.
  */
 export interface CommittedPrefix extends AsyncDisposable {
   /** On the disk; 0 once it is used or removed. */
@@ -146,7 +146,7 @@ class PrefixFiles implements CommittedPrefix {
     return this.segments.first <= segment && segment <= this.segments.last;
   }
 
-  /** "The donor's own WAL" in docs/internals/safety.md: its term and history must be those of the last look. */
+  /** "The donor's own WAL" in docs/internals/recovery.md: its term and history must be those of the last look. */
   private async readDonor({ client, status }: PeerStatus, signal: AbortSignal) {
     const view = await client.walServiceView(this.id, signal);
     if (view !== undefined && isSameHistory(view.controlFile, status)) return view;

@@ -27,7 +27,7 @@ const PATCH_SEGMENTS_MAX = 16;
 
 /**
  * Checks the records of a received copy, and durably replaces damaged ones with those of other witnesses ("Verified
- * copies" in docs/internals/safety.md). Throws a Failure `WalDamaged` when nobody has a record intact.
+ * copies" in docs/internals/recovery.md). Throws a Failure `WalDamaged` when nobody has a record intact.
  */
 export async function patchWal(range: RecordRange, request: PatchRequest, signal: AbortSignal): Promise<void> {
   using buffer = request.map.memory.readBuffers.take();

@@ -82,7 +82,7 @@ async function fromWalService(
     rate?.count(piece.length);
     await rate?.wait(signal);
   }
-  // "The donor's own WAL" in docs/internals/safety.md.
+  // "The donor's own WAL" in docs/internals/recovery.md.
   const digest = await peer.client.walDigest(timeline, range, limits.walReadTimeoutMs, signal);
   if (digest.kind !== 'Read' || digest.sha256 !== hash.digest('hex'))
     throw unavailable('its WAL service has other WAL');

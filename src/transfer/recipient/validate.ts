@@ -30,7 +30,7 @@ export interface SnapshotPromise extends SnapshotClaims {
   readonly remoteStorage: RemoteStorage | undefined;
   /**
    * Lowest term of the new replica: the highest that any member is known to have voted in ("Old votes" in
-   * docs/internals/safety.md).
+   * docs/internals/recovery.md).
    */
   readonly termFloor: Term;
   /** The configuration to install; undefined keeps the donor's. */

@@ -32,7 +32,7 @@ interface SilentPod extends PodTrouble {
 /** Result of a search for pods. */
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
-  /** Ids that must not be used, and why ("Verified ids" in docs/internals/safety.md). */
+  /** Ids that must not be used, and why ("Verified ids" in docs/internals/recovery.md). */
   readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
   readonly unidentified: readonly SilentPod[];

@@ -22,7 +22,7 @@ export interface SafekeeperView {
       }
     /**
      * It responds with a wrong id, or another address claims its id. Its responses are not used ("Verified ids" in
-     * docs/internals/safety.md).
+     * docs/internals/recovery.md).
      */
     | ({ readonly kind: 'IdConflict' } & IdConflict)
     | { readonly kind: 'Refused'; readonly problem: string };

@@ -70,7 +70,7 @@ const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0
 const SLOW_PULL_BYTES_PER_SECOND = 10_000_000;
 
 /**
- * Bounded places for recoveries ("One pull at a time" in docs/internals/safety.md), the most exposed timelines first.
+ * Bounded places for recoveries ("One pull at a time" in docs/internals/recovery.md), the most exposed timelines first.
  * It never waits: `onFree` reports when a timeline without a place should ask again.
  */
 export class Admission {

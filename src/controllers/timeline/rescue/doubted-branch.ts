@@ -8,7 +8,7 @@ import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
-// "Branches" in docs/internals/safety.md. Neon does not say when a branch was created, so only a person knows which history it has.
+// "Branches" in docs/internals/rescue.md. Neon does not say when a branch was created, so only a person knows which history it has.
 
 /** A pageserver that has restarted finds a timeline's safekeepers within this time. */
 const CATCH_UP_MS = 60_000;
