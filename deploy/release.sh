@@ -24,6 +24,10 @@ IMG=$image:$version deploy/render.sh >"$out/install.yaml"
 sed -i.old "s|newName: .*|newName: $image|; s|newTag: .*|newTag: $version|" deploy/image/kustomization.yaml
 sed -i.old "s|^version: .*|version: $version|; s|^appVersion: .*|appVersion: $version|" deploy/chart/Chart.yaml
 sed -i.old "s|^  repository: .*|  repository: $image|" deploy/chart/values.yaml
+# Only the release workflow knows where a browser finds the runbooks of this version.
+if [ -n "${GITHUB_REPOSITORY:-}" ]; then
+  sed -i.old "s|^  runbookBaseUrl: .*|  runbookBaseUrl: $GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$version|" deploy/chart/values.yaml
+fi
 find deploy -name '*.old' -delete
 
 source=safekeeper-operator-source-$version.tar.gz

@@ -68,6 +68,9 @@ monitoring:
   labels: {}
   # By which Grafana's sidecar finds the dashboard. When empty, {grafana_dashboard: "1"}.
   dashboardLabels: {}
+  # Where a browser shows the files of this release, such as https://git.example.com/safekeeper-operator/blob/main. Each alert then
+  # has a runbook_url below that address. When empty, alerts name their runbook only by its path.
+  runbookBaseUrl: ""
 # Allows connections to the operator only on ports 8080 and 9443.
 networkPolicy:
   enabled: false

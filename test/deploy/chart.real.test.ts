@@ -1,5 +1,5 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -20,6 +20,7 @@ if (missing !== undefined) console.warn(`SKIPPED: the Helm chart: ${missing}`);
 const program = 'path' in helm ? helm.path : 'helm';
 
 type Manifest = { kind: string; metadata: { name: string; annotations?: object }; spec?: unknown };
+type AlertRules = { groups: { rules: { annotations: Record<string, string> }[] }[] };
 
 /** By kind and name. */
 function objects(text: string): Record<string, Manifest> {
@@ -136,6 +137,27 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
     for (const kind of ['PodMonitor', 'PrometheusRule'])
       expect(chart[`${kind} ${NAME}`]).toHaveProperty('metadata.labels.release', 'metrics');
     expect(chart[`Deployment ${NAME}`]).toHaveProperty('spec.selector.matchLabels', { 'app.kubernetes.io/name': NAME });
+  });
+
+  test('links each alert to its runbook, as the command in the manual does without Helm', () => {
+    const base = 'https://git.example.com/safekeeper-operator/blob/main';
+    const annotationsOf = (manifests: Record<string, Manifest>) => {
+      const { groups } = manifests[`PrometheusRule ${NAME}`]!.spec as AlertRules;
+      return groups.flatMap(({ rules }) => rules.map(({ annotations }) => annotations));
+    };
+    const plain = annotationsOf(render('monitoring.enabled=true'));
+    expect(plain.length).toBeGreaterThan(4);
+    expect(plain.filter((each) => 'runbook_url' in each)).toEqual([]);
+
+    const linked = plain.map((each) => ({ ...each, runbook_url: `${base}/${each['runbook']}` }));
+    for (const value of [base, `${base}/`])
+      expect(annotationsOf(render(`monitoring.enabled=true,monitoring.runbookBaseUrl=${value}`))).toEqual(linked);
+
+    const page = readFileSync(join(ROOT, 'docs/guides/deployment.md'), 'utf8');
+    const [, command = ''] = /```sh\n(base=.*?) \|\s+kubectl apply/s.exec(page) ?? [];
+    expect(annotationsOf(objects(execFileSync('sh', ['-c', command], { cwd: ROOT, encoding: 'utf8' })))).toEqual(
+      linked,
+    );
   });
 
   test('as a dependency it uses neither the name nor the labels of its parent, and warns of nothing', () => {

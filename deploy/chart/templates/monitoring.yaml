@@ -5,6 +5,13 @@
 {{- $_ := set $object.metadata "namespace" $.Release.Namespace }}
 {{- $_ := set $object.metadata "labels" (include "safekeeper-operator.labelsWith" (list $ $.Values.monitoring.labels) | fromYaml) }}
 {{- if $object.spec.selector }}{{ $_ := set $object.spec.selector "matchLabels" (include "safekeeper-operator.selector" $ | fromYaml) }}{{ end }}
+{{- with $base := $.Values.monitoring.runbookBaseUrl }}
+{{- range $object.spec.groups }}
+{{- range .rules }}
+{{- $_ := set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $base) .annotations.runbook) }}
+{{- end }}
+{{- end }}
+{{- end }}
 ---
 {{ toYaml $object }}
 {{- end }}
