@@ -986,7 +986,7 @@ spec:
                           description: Set when a person gives the disk up, although timelines need it.
                           type: boolean
                         avoidNodes:
-                          description: Nodes that the successor is kept off.
+                          description: Nodes on which the new pod must not run.
                           items:
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -1475,7 +1475,7 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           result:
-                            description: Absent until the successor of the pod has shown it.
+                            description: Absent until the new pod has shown the result.
                             enum:
                               - Succeeded
                               - Failed
@@ -1517,7 +1517,7 @@ spec:
                                       pattern: ^[0-9]+$
                                       type: string
                                     generation:
-                                      description: Of its membership configuration; 0 without one.
+                                      description: Generation of its membership configuration; 0 without one.
                                       format: int64
                                       maximum: 4294967295
                                       minimum: 0
@@ -1541,7 +1541,7 @@ spec:
                                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                                       type: string
                                     members:
-                                      description: Those of that configuration.
+                                      description: The members in that configuration.
                                       items:
                                         properties:
                                           host:

@@ -264,8 +264,9 @@ spec:
                     - text
                   type: object
                 baseline:
-                  description: The record of the timeline's history, which outlives its replicas. A replica that contradicts it is hollow.
-                    Growing WAL alone updates it once an hour at most.
+                  description: "The stored history of the timeline: how far its WAL was committed, and in which terms. It outlives the
+                    replicas. A replica that contradicts it is hollow. Growing WAL alone updates it once an hour at
+                    most."
                   properties:
                     commitLsn:
                       description: End of the WAL that every member knew to be committed; 0/0 until all were seen together.
@@ -505,7 +506,7 @@ spec:
                         type: string
                       fencing:
                         description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
-                          waiting, in recoveries that earlier versions recorded."
+                          waiting, in recoveries that earlier versions stored."
                         enum:
                           - ByTerms
                           - ByGrace
@@ -585,10 +586,10 @@ spec:
                           description: Set once a majority has had the history of the survivor.
                           type: boolean
                         keepsEmptyRecords:
-                          description: Set if it goes on behind records without data, which the pageserver never uploads.
+                          description: Set if the timeline goes on after WAL records without data, which the pageserver never uploads.
                           type: boolean
                         ownTerm:
-                          description: The term in which it writes a record.
+                          description: The term in which the rescue writes its own WAL record.
                           maxLength: 20
                           pattern: ^[0-9]+$
                           type: string
@@ -733,7 +734,7 @@ spec:
                       type: integer
                     fencing:
                       description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
-                        waiting, in recoveries that earlier versions recorded."
+                        waiting, in recoveries that earlier versions stored."
                       enum:
                         - ByTerms
                         - ByGrace
@@ -896,7 +897,7 @@ spec:
                   description: How a timeline whose quorum is lost would go on, or the progress and the result of that.
                   properties:
                     absent:
-                      description: Members that may have more, and that the decision gives up.
+                      description: Members that may have more WAL, and that the decision gives up.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -910,7 +911,7 @@ spec:
                       maxLength: 256
                       type: string
                     command:
-                      description: The command for that.
+                      description: The command that resolves the problem.
                       maxLength: 2048
                       type: string
                     committedLsn:
@@ -991,15 +992,17 @@ spec:
                       description: Set once the pageserver has all that remote storage could give it.
                       type: boolean
                     keepLsn:
-                      description: The least that the decision keeps. With less, the rescue is abandoned and asks again.
+                      description: The decision holds only if WAL up to this LSN is kept. If less is left, the rescue is abandoned and needs a
+                        new decision.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     lacksPreviousRecord:
-                      description: Set if Postgres cannot start at lsn, so that the rescue writes a record first.
+                      description: Set if Postgres cannot start at lsn, so the rescue writes a WAL record first.
                       type: boolean
                     lostBranches:
-                      description: Branches that begin behind lsn. They are lost, unless remote storage or a running compute has that WAL.
+                      description: Branches whose branch point is after lsn. They are lost, unless remote storage or a running compute has
+                        that WAL.
                       items:
                         maxLength: 128
                         pattern: ^[0-9a-f]{32}$
@@ -1012,7 +1015,7 @@ spec:
                       maxLength: 64
                       type: string
                     lsn:
-                      description: Where the timeline goes on, at least.
+                      description: The LSN at which the timeline goes on. It rises if more WAL is found.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
@@ -1025,8 +1028,8 @@ spec:
                       description: "Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is
                         copied. Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the
                         members get new replicas. Feeding: the pageserver takes the WAL of the source. Resuming: a
-                        running compute is taken over. Appending: a record is written, so that Postgres can start. Done.
-                        Abandoned: it was cancelled, or what is left has changed. Retired: it was given up."
+                        running compute is taken over. Appending: a WAL record is written, so that Postgres can start.
+                        Done. Abandoned: it was cancelled, or what is left has changed. Retired: it was given up."
                       enum:
                         - Planned
                         - Uploading
@@ -1042,14 +1045,14 @@ spec:
                         - Retired
                       type: string
                     problem:
-                      description: What keeps it from going on without a person, in one sentence.
+                      description: What a person has to resolve before the rescue can go on.
                       maxLength: 2048
                       type: string
                     readsPartialSegments:
                       description: Set if restore looks for partial segments in remote storage.
                       type: boolean
                     refusal:
-                      description: Why it cannot go on.
+                      description: Why the rescue cannot go on.
                       enum:
                         - PageserverNotNamed
                         - PageserverUnreachable
@@ -1109,7 +1112,7 @@ spec:
                       description: What the positions of the plan mean in time, as far as that is known.
                       properties:
                         lastKept:
-                          description: Of the last commit that the pageserver has.
+                          description: Time of the last commit that the pageserver has.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1136,14 +1139,14 @@ spec:
                       minimum: 0
                       type: integer
                     walReplacedBytes:
-                      description: The part of that before lsn, in whose place the timeline has other WAL. Absent without any.
+                      description: The part of walLostBytes that lies before lsn, where other WAL has replaced it. Absent if there is none.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     wasAtRest:
-                      description: Set in a plan if the operator has read an idle quorum shortly before the loss, and a pageserver that has
-                        run since has no later WAL.
+                      description: "Set in a plan if the timeline was idle: the operator saw an idle quorum shortly before the loss, and the
+                        pageserver has not restarted since and has no later WAL."
                       type: boolean
                   required:
                     - id

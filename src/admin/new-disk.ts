@@ -182,7 +182,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
           `That volume is not bound to node ${home}. If the node is off, the taint node.kubernetes.io/out-of-service moves the pod with its data.`,
         ]
       : []),
-    `Its pod will be deleted${isDown ? `, without a word from node ${home}` : ''}. ${disk.acceptsLoss === true ? 'The successor seals what it cannot copy safely, and the status names the next step.' : 'The successor copies from the others, and commits pause for a moment.'}`,
+    `Its pod will be deleted${isDown ? ` without waiting for node ${home} to confirm that it has stopped` : ''}. ${disk.acceptsLoss === true ? 'The new pod seals the timelines that it cannot copy safely, and the status names the next step.' : 'The new pod copies from the other safekeepers, and commits pause for a moment.'}`,
     avoided.length === 0
       ? 'Kubernetes chooses its node, and a local volume ties it to that one.'
       : `It is kept off ${avoided.join(', ')}, where other safekeepers run.`,

@@ -45,7 +45,9 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   const first = await check(session, id, flags);
   const { name, uid = '' } = first.pod.metadata;
   for (const line of first.warnings) console.warn(line);
-  console.warn(`Pod ${name} will be deleted. Its successor copies from the others, and commits pause for a moment.`);
+  console.warn(
+    `Pod ${name} will be deleted. The new pod copies from the other safekeepers, and commits pause for a moment.`,
+  );
   if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
   if (flags.timeline !== undefined) await requestRepair(session, id, first.pod, flags);
   // A person may take long to respond, and somebody else may be restarting another pod.

@@ -69,7 +69,7 @@ export const newDiskSchema = z.object({
   claimUid: name().describe('UID of the claim that is deleted.'),
   volume: retainedVolumeSchema.describe('Its volume, if it has one.').optional(),
   emptyClaim: z.string().max(EMPTY_CLAIM_LENGTH_MAX).describe('The claim that takes its place, as JSON.'),
-  avoidNodes: atomicList(name(), bounds.safekeeperCountMax).describe('Nodes that the successor is kept off.'),
+  avoidNodes: atomicList(name(), bounds.safekeeperCountMax).describe('Nodes on which the new pod must not run.'),
   avoidZones: atomicList(z.string().max(63), bounds.safekeeperCountMax).describe('Zones that it is kept out of.'),
   isSpread: flag().describe('Set when a topology spread constraint stands for avoidNodes.').optional(),
   acceptsLoss: flag().describe('Set when a person gives the disk up, although timelines need it.').optional(),

@@ -201,7 +201,7 @@ const podEventSchema = z.object({
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('Its UID.').optional(),
   safekeeper: safekeeperId().describe('Its safekeeper, if that is known.').optional(),
-  result: result().describe('Absent until the successor of the pod has shown it.').optional(),
+  result: result().describe('Absent until the new pod has shown the result.').optional(),
 });
 
 const repairSchema = z.object({

@@ -89,7 +89,7 @@ export const rescueSchema = z
     phase: choice(PHASES).describe(
       'Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is copied. ' +
         'Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the members get new replicas. ' +
-        'Feeding: the pageserver takes the WAL of the source. Resuming: a running compute is taken over. Appending: a record ' +
+        'Feeding: the pageserver takes the WAL of the source. Resuming: a running compute is taken over. Appending: a WAL record ' +
         'is written, so that Postgres can start. Done. Abandoned: it was cancelled, or what is left has changed. Retired: it was given up.',
     ),
     startedAt: timestamp().describe('When the rescue began.').optional(),
@@ -97,16 +97,18 @@ export const rescueSchema = z
     survivor: safekeeperId()
       .describe("The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.")
       .optional(),
-    lsn: lsn().describe('Where the timeline goes on, at least.'),
+    lsn: lsn().describe('The LSN at which the timeline goes on. It rises if more WAL is found.'),
     keepLsn: lsn()
-      .describe('The least that the decision keeps. With less, the rescue is abandoned and asks again.')
+      .describe(
+        'The decision holds only if WAL up to this LSN is kept. If less is left, the rescue is abandoned and needs a new decision.',
+      )
       .optional(),
     source: safekeeperId()
       .describe('A safekeeper that is not copied, but whose WAL the pageserver takes first.')
       .optional(),
     times: z
       .object({
-        lastKept: timestamp().describe('Of the last commit that the pageserver has.').optional(),
+        lastKept: timestamp().describe('Time of the last commit that the pageserver has.').optional(),
         lastSeen: timestamp().describe('When the operator has last read the furthest commit.').optional(),
         pageserverStarted: timestamp().describe('When the pageserver has started.').optional(),
       })
@@ -114,13 +116,13 @@ export const rescueSchema = z
       .optional(),
     wasAtRest: flag()
       .describe(
-        'Set in a plan if the operator has read an idle quorum shortly before the loss, and a pageserver that has run since has no later WAL.',
+        'Set in a plan if the timeline was idle: the operator saw an idle quorum shortly before the loss, and the pageserver has not restarted since and has no later WAL.',
       )
       .optional(),
     restarts: ids().describe('Members whose pod the plan restarts.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(
-        'Branches that begin behind lsn. They are lost, unless remote storage or a running compute has that WAL.',
+        'Branches whose branch point is after lsn. They are lost, unless remote storage or a running compute has that WAL.',
       )
       .optional(),
     waitsFor: patterned(HEX_ID_FORM).describe('An ancestor that lacks the WAL up to the branch point.').optional(),
@@ -130,7 +132,7 @@ export const rescueSchema = z
       .describe("Id of the ancestor's rescue that has cut this branch off.")
       .optional(),
     lacksPreviousRecord: flag()
-      .describe('Set if Postgres cannot start at lsn, so that the rescue writes a record first.')
+      .describe('Set if Postgres cannot start at lsn, so the rescue writes a WAL record first.')
       .optional(),
     readsPartialSegments: flag().describe('Set if restore looks for partial segments in remote storage.').optional(),
     committedLsn: lsn().describe('The furthest position that is known to have been committed.'),
@@ -140,16 +142,18 @@ export const rescueSchema = z
       .optional(),
     walLostBytes: count().describe('Committed WAL that is known to be nowhere, unless a running compute has it.'),
     walReplacedBytes: count()
-      .describe('The part of that before lsn, in whose place the timeline has other WAL. Absent without any.')
+      .describe(
+        'The part of walLostBytes that lies before lsn, where other WAL has replaced it. Absent if there is none.',
+      )
       .optional(),
     hasCompute: flag().describe('Whether the plan has seen a compute that ran after the loss.'),
-    absent: ids().describe('Members that may have more, and that the decision gives up.'),
+    absent: ids().describe('Members that may have more WAL, and that the decision gives up.'),
     deletes: ids().describe(
       'Members whose outdated replica is deleted, because no restore container can quarantine it.',
     ),
-    refusal: choice(REFUSALS).describe('Why it cannot go on.').optional(),
-    problem: message().describe('What keeps it from going on without a person, in one sentence.').optional(),
-    command: message().describe('The command for that.').optional(),
+    refusal: choice(REFUSALS).describe('Why the rescue cannot go on.').optional(),
+    problem: message().describe('What a person has to resolve before the rescue can go on.').optional(),
+    command: message().describe('The command that resolves the problem.').optional(),
     invocation: invocationSchema().optional(),
     checkpointTimeout: z
       .string()
@@ -172,10 +176,10 @@ export const rescueSchema = z
 export const rescueNotesSchema = z
   .object({
     keepsEmptyRecords: flag()
-      .describe('Set if it goes on behind records without data, which the pageserver never uploads.')
+      .describe('Set if the timeline goes on after WAL records without data, which the pageserver never uploads.')
       .optional(),
     hadQuorum: flag().describe('Set once a majority has had the history of the survivor.').optional(),
-    ownTerm: decimal().describe('The term in which it writes a record.').optional(),
+    ownTerm: decimal().describe('The term in which the rescue writes its own WAL record.').optional(),
   })
   .describe('What the rescue has to remember beside status.rescue.');
 
@@ -187,7 +191,7 @@ export const seedSchema = z
     term: decimal().describe('Term of the compute that has written last.'),
     foreignTerm: foreignTerm(),
     pgVersion: whole(1, 99).describe('Major version of Postgres.'),
-    generation: whole(0, 2 ** 32 - 1).describe('Of its membership configuration; 0 without one.'),
+    generation: whole(0, 2 ** 32 - 1).describe('Generation of its membership configuration; 0 without one.'),
     members: atomicList(
       z.object({
         id: safekeeperId().describe('Id of the member.'),
@@ -195,7 +199,7 @@ export const seedSchema = z
         pgPort: whole(0, 65_535).describe('Its port for computes.'),
       }),
       bounds.memberCountMax,
-    ).describe('Those of that configuration.'),
+    ).describe('The members in that configuration.'),
     gone: ids().describe('Members that a person has given up.'),
   })
   .describe('A replica without WAL, with which a rescue lets the timeline go on.');

@@ -146,7 +146,7 @@ const proposalSchema = z.object({
 const fencingMethod = () =>
   choice(FENCING_METHODS).describe(
     'How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by ' +
-      'waiting, in recoveries that earlier versions recorded.',
+      'waiting, in recoveries that earlier versions stored.',
   );
 const forced = () => flag().describe('Whether a user forced this donor.');
 
@@ -242,7 +242,7 @@ export const timelineStatusSchema = z
     baseline: baselineSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe(
-        "The record of the timeline's history, which outlives its replicas. A replica that contradicts it is hollow. " +
+        'The stored history of the timeline: how far its WAL was committed, and in which terms. It outlives the replicas. A replica that contradicts it is hollow. ' +
           'Growing WAL alone updates it once an hour at most.',
       )
       .optional(),

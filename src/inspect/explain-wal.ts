@@ -28,7 +28,7 @@ export function explainOfWal(finding: WalFinding): string {
     case 'CommitInsideRecord':
       return `${describeDamage(finding)}: the WAL and the control file do not belong together.`;
     case 'WalBehindEnd':
-      return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything behind the end will be overwritten. ${ASK_PEERS}`;
+      return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything after the end will be overwritten. ${ASK_PEERS}`;
     case 'PostgresVersionUnknown':
       return `The WAL of pg_version ${finding.pgVersion} is not known (Postgres ${POSTGRES_VERSIONS} is): neither its end nor its content can be checked.`;
     default:
@@ -73,7 +73,7 @@ function describeBreak({ recordLsn, lsn, problem }: WalBreak): string {
     case 'FileMissing':
       return `${capitalize(record)} continues at ${formatLsn(lsn)}, where there is no file`;
     case 'FileShort':
-      return `${capitalize(record)} continues at ${formatLsn(lsn)}, behind the end of the file`;
+      return `${capitalize(record)} continues at ${formatLsn(lsn)}, past the end of the file`;
     default:
       return assertNever(problem);
   }
@@ -87,7 +87,7 @@ function describeOddity(oddity: WalOddity): string {
     case 'PageHeader':
       return `The header of the page at ${at} has an impossible ${oddity.field}: ${oddity.stated}`;
     case 'Padding':
-      return `The unused bytes behind the record that ends at ${at} are not zero`;
+      return `The unused bytes after the record that ends at ${at} are not zero`;
     default:
       return assertNever(oddity);
   }

@@ -124,7 +124,11 @@ function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);
   if (lasting.length === blockers.length) return lasting;
   const message = 'it is not known that the others can spare it';
-  const disk = { reason: 'DiskNeeded', message: `its data would go with it, and ${message}`, isPassing: true } as const;
+  const disk = {
+    reason: 'DiskNeeded',
+    message: `its data would be deleted with it, and ${message}`,
+    isPassing: true,
+  } as const;
   const isDiskNeeded = blockers.some(({ reason }) => reason === disk.reason);
   return [...lasting, { reason: 'Needed', message, isPassing: true }, ...(isDiskNeeded ? [disk] : [])];
 }

@@ -408,7 +408,7 @@ export class TimelineRestore implements AsyncDisposable {
     if (DISK_REASONS.has(reason)) throw error;
     const atBoundary =
       reason === 'SnapshotBroken' && donorStatus.flushLsn % BigInt(donorStatus.server.walSegmentSize) === 0n
-        ? ` (its WAL ends exactly on a segment boundary, which a safekeeper cannot send as a snapshot: ${walServiceRemedy(donor.url)}, or write one more record on the compute)`
+        ? ` (its WAL ends exactly on a segment boundary, which a safekeeper cannot send as a snapshot: ${walServiceRemedy(donor.url)}, or write one more WAL record on the compute)`
         : '';
     const message = `Copying from safekeeper ${donor.id} failed: ${describeError(error)}${atBoundary}`;
     if (retry !== 'backoff') return ended({ kind: 'Refused', reason, message });

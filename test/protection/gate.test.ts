@@ -64,7 +64,9 @@ test('advice names a pod that may go, or what has to happen first', () => {
   const view = cordoned([volumeOn('disk', 'node-1')]);
   expect(advice(view, 3)).toBe('Restart one: `kubectl safekeepers repair 2 -n neon --cluster main`.');
   expect(advice(view, 1)).toMatch(/^Pod sk-0 must not be restarted, .* `kubectl uncordon node-1`\.$/);
-  expect(advice(withoutVolume, 3)).toMatch(/^Pod sk-0 must not be restarted, because its data would go with it/);
+  expect(advice(withoutVolume, 3)).toMatch(
+    /^Pod sk-0 must not be restarted, because its data would be deleted with it/,
+  );
 });
 
 test('a claim that is being deleted counts as a disk that goes', () => {

@@ -250,7 +250,7 @@ test.each([
       expect(protectionOf(world).nextRestart).toEqual({
         pod: 'safekeeper-3',
         cause: 'AddRestore',
-        heldBy: `the finding ${reason} stands against its successor`,
+        heldBy: `the finding ${reason} would affect the new pod`,
       });
       obstacles[obstacle] = false;
       await adopt(world);

@@ -82,11 +82,11 @@ function adviceOf({ result, note, timeline }: Case): string {
 function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Partial<RescueEntry>): string {
   if (compute === 'Resumed') return 'rescued. The compute has sent its WAL and goes on, without a restart.';
   if (compute === 'Stuck')
-    return 'rescued, but the compute does not send its WAL. Only its cache may have the newest rows: save them with pg_dump, then restart it.';
+    return 'rescued, but the compute does not send its WAL. The newest rows may exist only in its cache: save them with pg_dump, then restart it.';
   if (foreignTerm !== undefined)
     return 'rescued. The compute has written another history: save its new rows with pg_dump, then restart it.';
   if (compute === 'Started')
-    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'Only if it ran before the loss, it sends WAL that is listed as lost. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
+    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'It can send the WAL that is listed as lost only if it was running before the loss. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart those that hang in their start.';
   return 'rescued. Restart computes that hang in their start. Leave one that still runs: it is taken over when it reaches the safekeepers.';
 }

@@ -67,7 +67,7 @@ export function replaceCommand(program: string): Command {
       .description('give the timelines of a safekeeper that is gone for good to another one')
       .argument('<safekeeper>', 'id of the safekeeper that is gone, or name of its pod', parseSafekeeperOrPod),
   )
-    .option('--by <id>', 'id or pod of its successor, which runs already', parseSafekeeperOrPod)
+    .option('--by <id>', 'id or pod of its successor, which must be running already', parseSafekeeperOrPod)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'cancel the replacement, if nothing was copied yet')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')

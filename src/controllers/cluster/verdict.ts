@@ -184,7 +184,7 @@ function judgeRedundant(
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: 'WaitingForWitnesses',
       stalled: undefined,
-      message: `At risk: Kubernetes reports no ready pod for ${nameAll('safekeeper', unready)}, so Services do not lead there. ${figures}.`,
+      message: `At risk: Kubernetes reports no ready pod for ${nameAll('safekeeper', unready)}, so Services send no traffic there. ${figures}.`,
     };
   }
   if (counts.redundant < counts.total) {
@@ -200,7 +200,7 @@ function judgeRedundant(
       ready: { status: 'False', reason: 'ReplicaDetached' },
       reconciling: 'ReplicaDetached',
       stalled: undefined,
-      message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or that has not caught up. ${figures}.`,
+      message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or the replica there has not caught up. ${figures}.`,
     };
   }
   const stuck = findStuckPageserver(cluster);
@@ -209,10 +209,11 @@ function judgeRedundant(
   if (seals?.areAllThereIs === true)
     return needsYou(
       'LeftoverSeals',
-      'the disks have only seals of forgotten timelines, so no compute can start on those.',
+      'all timelines on the disks are sealed and unknown to the operator, so no compute can start on them.',
       { text: 'The condition LeftoverSeals says how to lift them' },
     );
-  const sealed = seals === undefined ? '' : ' Not counted: forgotten timelines that are sealed (LeftoverSeals).';
+  const sealed =
+    seals === undefined ? '' : ' Not counted: sealed timelines that the operator does not know (LeftoverSeals).';
   return {
     ready: { status: 'True', reason: 'AllReplicasPresent' },
     reconciling: undefined,

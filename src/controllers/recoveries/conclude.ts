@@ -103,7 +103,7 @@ async function explainBrokenStream(
     return {
       kind: 'Failed',
       reason: 'DonorAtSegmentBoundary',
-      message: `safekeeper ${donor.id} cannot send its copy while its WAL ends exactly on a segment boundary (${message}). Write one more record (for example a checkpoint) on the compute`,
+      message: `safekeeper ${donor.id} cannot send its copy while its WAL ends exactly on a segment boundary (${message}). Write one more WAL record (for example a checkpoint) on the compute`,
     };
   }
   const positions = { flushLsn, walSegmentSize, remoteConsistentLsn: horizonLsn, backupLsn: horizonLsn };

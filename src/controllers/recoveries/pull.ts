@@ -92,11 +92,12 @@ async function clearInheritedUploads(
     try {
       const names = await recipient.client.clearInheritedUploads(timeline, recipient.id, signal);
       if (names.length > 0)
-        log.info({ ...fields, names }, 'Cleared the upload records that the new replica inherited from its donor');
+        log.info({ ...fields, names }, 'Cleared the list of uploads that the new replica inherited from its donor');
       return;
     } catch (error) {
       signal.throwIfAborted();
-      const message = "Cannot clear an inherited upload record: the new replica may delete its donor's partial segment";
+      const message =
+        "Cannot clear an inherited list of uploads: the new replica may delete its donor's partial segment";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
     }
   }

@@ -72,10 +72,13 @@ export async function exclude(
     const fields = { timeline: formatTenantTimelineId(timeline), safekeeper: id };
     try {
       await cluster.safekeepers.get(id)?.client.exclude(timeline, membership, signal);
-      log.info(fields, 'Deleted a replica that a migration had left behind');
+      log.info(fields, 'Deleted a replica that was left over from a migration');
     } catch (error) {
       signal.throwIfAborted();
-      log.warn({ ...fields, error: describeError(error) }, 'A replica that a migration left behind is still there');
+      log.warn(
+        { ...fields, error: describeError(error) },
+        'A replica that was left over from a migration is still there',
+      );
     }
   }
 }

@@ -75,7 +75,7 @@ function queued(recipient: SafekeeperId, held: Acted['held']): Outcome {
   const message =
     held === 'Paused'
       ? `Safekeeper ${recipient} lost its replica, which is not restored while recovery is paused.`
-      : `The recovery of safekeeper ${recipient} is queued behind others.`;
+      : `The recovery of safekeeper ${recipient} is queued until other recoveries have finished.`;
   return { kind: 'Queued', message };
 }
 

@@ -99,7 +99,7 @@ function levelWitnesses(
   const others = members.all.filter((id) => !ids.includes(id));
   return {
     text:
-      `Start a compute whose neon.safekeepers has a closed port for ${nameAll('safekeeper', others)}: any other could drop commits. ` +
+      `Start a compute whose neon.safekeepers has a closed port for ${nameAll('safekeeper', others)}: without that, a compute could drop commits. ` +
       `Stop it when ${nameAll('safekeeper', ids)} have the same WAL, and put the port back`,
   };
 }
@@ -185,7 +185,7 @@ function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advic
   const [first] = refusals;
   const mayStop = refusals.every(allowsWorkByHand);
   if (advice === undefined || first === undefined || !mayStop) return undefined;
-  const text = `${advice.text}. To delete its pod does not help, because ${first.message}`;
+  const text = `${advice.text}. Deleting its pod does not help, because ${first.message}`;
   return first.advice === undefined ? { text } : { ...first.advice, text: `${text}. ${first.advice.text}` };
 }
 

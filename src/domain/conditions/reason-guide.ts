@@ -14,8 +14,8 @@ export interface ReasonGuide {
 
 export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Observing: {
-    todo: 'Nothing for some seconds.',
-    more: 'If it stays, no operator is running: check its pods and their log.',
+    todo: 'Wait a few seconds.',
+    more: 'If this state lasts, no operator is running: check its pods and their log.',
   },
   AllReplicasPresent: { todo: undefined },
   QuorumPresent: { todo: undefined },
@@ -42,8 +42,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: prose`Nothing, unless ${code('spec.recovery.fencing')} is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.`,
   },
   ReplicaDetached: {
-    todo: 'Nothing for a minute after a pod has returned: computes may have cached its old address.',
-    more: prose`If it stays, check that ${code('neon.safekeepers')} of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.`,
+    todo: 'If a pod has just returned, wait a minute: computes may have cached its old address.',
+    more: prose`If this state lasts, check that ${code('neon.safekeepers')} of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.`,
   },
   Repairing: {
     todo: 'Nothing.',
@@ -66,7 +66,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.' },
   CommitsWaiting: {
     todo: prose`Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever ${code('spec.recovery.maxRate')} says.`,
-    more: 'Otherwise remove what stalls it. Then find out why the other member lags: its disk, or its connection to the compute.',
+    more: 'Otherwise remove the cause that the condition Stalled names. Then find out why the other member lags: its disk, or its connection to the compute.',
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
@@ -75,7 +75,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecoveryKeepsFailing: {
     todo: 'Remove the cause that the message names.',
-    more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
+    more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
   },
   RecoveryProposed: { todo: 'Approve it if you agree.' },
   ApprovalNeeded: {
@@ -100,7 +100,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Retired: {
     todo: 'Start no compute on it.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: except for a lost branch, nothing else stores that the timeline is retired.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline.',
@@ -168,11 +168,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`The token needs the scope ${code('safekeeperdata')}.`,
   },
   StormBrake: {
-    todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers.',
+    todo: 'Before anything is copied, find out why several disks were lost at once: a wrong volume, a restored backup, a network that hides safekeepers.',
     more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead, which the brake does not hold back.`,
   },
   DefinitionsOutdated: {
-    todo: prose`Apply the CRDs (${code('crds/')}) of the version that the operator has.`,
+    todo: prose`Apply the CRDs (${code('crds/')}) of the same release as the operator.`,
     more: 'Timelines are healed without them, but statuses have fewer fields, and a rescue can stall.',
   },
   BeingDeleted: {
@@ -181,7 +181,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: they only take space.',
-    more: prose`Without generations Neon leaves them after every deletion. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.`,
+    more: prose`Without generations Neon leaves them after every deletion. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes its SafekeeperTimeline. If you delete that object earlier, it is created again.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
@@ -217,7 +217,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   TermAheadOfClock: {
     todo: prose`Check the clocks of the nodes that run the operator and ${code('restore')}.`,
-    more: prose`Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
+    more: prose`Terms never go back. If a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
   },
   RecordsIncomplete: {
     todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,

@@ -40,7 +40,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
 /** What a decision risks while the pageserver's position is unknown. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
   return ingested === undefined
-    ? ' No pageserver was asked (spec.pageservers). If one is ahead of what you accept, no compute starts, or one starts on a branch without its rows.'
+    ? ' No pageserver was asked (spec.pageservers). If a pageserver is ahead of the WAL that you accept, no compute starts, or one starts on a branch without its rows.'
     : '';
 }
 

@@ -43,7 +43,7 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
   }
   // All peers may have lost their WAL, and then nothing shows how old the archive is.
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
-    return 'No peer has any WAL of this timeline, so nothing shows that the archive is not too old.';
+    return 'No peer has any WAL of this timeline to compare the archive with, so it may lack recent commits.';
   }
   // All replicas with WAL of a term share the history of the one proposer that was elected in it.
   const upTo = (history: TermHistory) =>

@@ -32,7 +32,7 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 /** Unknown members have no record of their history. If all of them went back, passing their old positions shows nothing. */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
-  const message = 'it has lost WAL, and no intact replica shows that it has the same again';
+  const message = 'it has lost WAL, and no intact replica confirms that it has got that WAL back';
   return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
 }
 
@@ -135,7 +135,7 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
     const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
     return (
       `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. The ` +
-      `operator fences the timeline and sends that, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
+      `operator fences the timeline and sends the configuration, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
   return (

@@ -174,7 +174,7 @@ function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
 
 function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {
   const why = nameFinding(doubtAboutSuccessor(view)) ?? whyNoRestore(view, pod);
-  return why === undefined ? undefined : { ...why, message: `its data would go with it, and ${why.message}` };
+  return why === undefined ? undefined : { ...why, message: `its data would be deleted with it, and ${why.message}` };
 }
 
 function whyNotItsTurn({ pods, nowMs }: GateView, pod: Pod): string | undefined {
@@ -185,5 +185,5 @@ function whyNotItsTurn({ pods, nowMs }: GateView, pod: Pod): string | undefined 
 function nameFinding(finding: Doubt | undefined): Objection | undefined {
   if (finding === undefined) return undefined;
   const advice = { text: `${finding.message} See how to correct that`, action: { kind: 'Check' } } as const;
-  return { message: `the finding ${finding.reason} stands against its successor`, advice };
+  return { message: `the finding ${finding.reason} would affect the new pod`, advice };
 }

@@ -49,8 +49,8 @@ function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
 }
 
 function ofReferences({ missingReference }: Site): Obstacle[] {
-  const message = `its successor would not start without ${missingReference}`;
-  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create that' }, isCertain: true }];
+  const message = `the new pod would not start without ${missingReference}`;
+  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create that PVC' }, isCertain: true }];
 }
 
 function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstacle[] {
@@ -62,10 +62,14 @@ function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstac
     if (claim === 'Missing')
       return claimNames(pod).includes(name)
         ? []
-        : { message: `PVC ${name} of its successor does not exist`, advice: { text: 'Create that' }, isCertain };
+        : {
+            message: `PVC ${name}, which the new pod needs, does not exist`,
+            advice: { text: 'Create that PVC' },
+            isCertain,
+          };
     return claim.metadata.deletionTimestamp === undefined
       ? []
-      : { message: `PVC ${name} is being deleted, and would go with the pod`, advice: KEEP_VOLUME, isCertain };
+      : { message: `PVC ${name} is being deleted, and would disappear with the pod`, advice: KEEP_VOLUME, isCertain };
   });
 }
 
@@ -86,11 +90,11 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
       (next.spec.nodeSelector?.[HOSTNAME] ?? '') === node.metadata.labels?.[HOSTNAME];
     return [
       {
-        message: `${its} ${why}, and its successor ${isBound ? 'can' : 'may be able to'} run only there`,
+        message: `${its} ${why}, and the new pod ${isBound ? 'can' : 'may be able to'} run only there`,
         advice:
           stateOf(node).state === 'Cordoned'
             ? { text: 'Uncordon the node', action: { kind: 'Uncordon', nodes: [node.metadata.name] } }
-            : { text: 'Change the node or the pod template, so that the successor fits there' },
+            : { text: 'Change the node or the pod template, so that the new pod fits there' },
         isCertain: isBound,
       },
     ];

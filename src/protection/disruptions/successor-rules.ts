@@ -54,7 +54,7 @@ export function whyRefused(view: SuccessorView, pod: Pod) {
     kind === 'PodRefused' ||
     (kind === 'RestoreRefused' && !isWithheld(view, pod)) ||
     (kind === 'NotInjected' && view.spec.protection?.failurePolicy === 'Fail');
-  return isRefused ? { message: 'its successor would be refused', advice: CHECK } : undefined;
+  return isRefused ? { message: 'the new pod would be refused', advice: CHECK } : undefined;
 }
 
 export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; advice: Advice } | undefined {
@@ -68,7 +68,7 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
     !isWithheld(view, pod) &&
     !['NotInjected', 'RestoreRefused'].includes(admissionOf(view, pod) ?? '');
   if (isSelected && (findRestore(next) !== undefined || isInjected)) return undefined;
-  return { message: 'its successor would have no restore container', advice: injects ? CHECK : INJECT_RESTORE };
+  return { message: 'the new pod would have no restore container', advice: injects ? CHECK : INJECT_RESTORE };
 }
 
 /** Any result will do: without the permission for dry runs, as after an upgrade of the image alone, restarts go on. */
@@ -76,11 +76,11 @@ export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};
   const isNeverTried =
     (restore === 'Webhook' && view.registration?.problem !== undefined) || isReplaced(view, idOf(view, pod));
-  return admission === undefined && !isNeverTried && 'its successor has not been tried yet';
+  return admission === undefined && !isNeverTried && 'the new pod has not been tried in a dry run yet';
 }
 
 export function whyUnproven(view: SuccessorView, pod: Pod): string | false {
-  return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that its successor is admitted';
+  return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that the new pod is admitted';
 }
 
 function admissionOf(view: SuccessorView, pod: Pod) {

@@ -70,10 +70,10 @@ function checkBudgets(evidence: Evidence): Finding[] {
     ];
   const cause =
     first === undefined
-      ? `A policy refuses a PodDisruptionBudget that lets no pod go (${budgets?.refusal}), so a drain may take a needed safekeeper.`
+      ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may take a needed safekeeper.`
       : `PodDisruptionBudget ${first.metadata.name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy.`;
   const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
-  const message = `${cause} The webhook does not answer evictions instead${why}, so the operator repairs no pod.`;
+  const message = `${cause} The webhook does not guard evictions either${why}, so the operator repairs no pod.`;
   const other =
     first === undefined ? "exempt the operator's budget from that policy" : 'turn that budget off where it is created';
   return [
@@ -203,14 +203,14 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
   // A stream has no such limit.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
-  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver lacks, and safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
+  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';
   const advice = hasRestore
     ? [
         {
           text: `${lead} let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}`,
         },
-        restartOne(evidence, 'A restart shows that it can'),
+        restartOne(evidence, 'Restart a pod to test that'),
       ]
     : {
         text: `${lead} give each pod the restore container`,

@@ -81,7 +81,7 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
   if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
     return [
-      { text: 'The operator restarts none, because it may not try their successors in a dry run' },
+      { text: 'The operator restarts none, because it may not try the new pods in a dry run' },
       ...adviseTrial(evidence),
     ];
   if (protection?.injectRestore === true && protection.restartPods === true)
@@ -129,7 +129,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
         admission.message.includes('exceeded quota')
           ? { text: 'Raise the quota, or let the pods request less' }
           : {
-              text: "Make the pod template and the policy agree. If the policy depends on who asks, exempt the operator's service account",
+              text: "Make the pod template and the policy agree. If the policy depends on who creates the pod, exempt the operator's service account",
             },
       );
     case 'NotAllowed':
@@ -210,8 +210,8 @@ function checkTakenBack(evidence: Evidence): Finding[] {
   return [
     finding(
       reason === 'RestoreRefused' ? reason : 'RestoreDoesNotRun',
-      `The restore container has kept a pod from coming back: ${message}.${withheldNote(evidence)}`,
-      { text: 'Correct that. Another image of the operator, or any change of the spec, tries again' },
+      `A pod could not start because of its restore container: ${message}.${withheldNote(evidence)}`,
+      { text: 'Correct that. The operator tries again when its image or the spec changes' },
     ),
   ];
 }
@@ -320,7 +320,7 @@ function checkProof(evidence: Evidence): Finding[] {
   if (!hasReachedPeers(evidence)) {
     const own =
       spec.protection?.restartPods === true ? [{ text: 'The operator restarts a pod, at most once a day' }] : [];
-    const later = { text: 'A start can show that once there is a timeline' };
+    const later = { text: 'This can be tested only once there is a timeline' };
     const fix = isNewCluster(evidence) ? later : [...own, restart()];
     return [finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix)];
   }

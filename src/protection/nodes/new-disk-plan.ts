@@ -71,7 +71,8 @@ function decide(facts: DiskFacts): DiskStep {
   const placement = placeSuccessor(facts, claim);
   if (!placement.ok) return refuse(placement.error.why);
   const emptyClaim = JSON.stringify(emptyLike(claim));
-  if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX) return refuse(`claim ${claim.metadata.name} is too large to record`);
+  if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX)
+    return refuse(`claim ${claim.metadata.name} is too large to store in the status`);
   if (operator !== undefined && !(nowMs >= dueAtMs(facts))) return { kind: 'Delay' };
   const { name, uid: claimUid = '' } = claim.metadata;
   const disk = { safekeeper: id, podUid: pod.metadata.uid, claim: name, claimUid, emptyClaim, ...placement.value };

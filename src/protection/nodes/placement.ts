@@ -55,7 +55,7 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   const hasOtherNode = canSteer && fitting.some(({ metadata }) => !placement.avoidNodes.includes(metadata.name));
   const reason = isNodeShared && !hasOtherNode ? 'MajorityOnOneNode' : 'MajorityInOneZone';
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
-  const shared = `its successor could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
+  const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
     ? `its new volume may be on node ${wrong.metadata.name}. Use a StorageClass with WaitForFirstConsumer`
     : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;

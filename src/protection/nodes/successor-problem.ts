@@ -18,12 +18,12 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;
   const reason = doubtAboutSuccessor(evidence)?.reason ?? status.protection?.withheld?.reason;
-  if (reason !== undefined) return `its successor would not be refilled (${reason})`;
+  if (reason !== undefined) return `the new pod would not be refilled (${reason})`;
   const [pod] = podsOf(evidence, id);
   const isProven = (pod === undefined ? rehearsals : [rehearsalOf(evidence, pod) ?? []].flat()).some(
     ({ restore, admission }) =>
       admission?.kind === 'Admitted' &&
       (restore === 'Template' || (restore === 'Webhook' && registration?.isRegistered === true)),
   );
-  return isProven ? undefined : 'no dry run has shown that its successor gets the restore container';
+  return isProven ? undefined : 'no dry run has shown that the new pod gets the restore container';
 }

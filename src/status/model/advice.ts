@@ -38,7 +38,12 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
 
 function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
   if (!isRescuable(timeline)) return obstacleToRescue(timeline, context);
-  return [{ text: 'This asks, and then goes on:', command: commandFor(timeline, { kind: 'RescueTimeline' }, context) }];
+  return [
+    {
+      text: 'This command asks for confirmation, and then rescues the timeline:',
+      command: commandFor(timeline, { kind: 'RescueTimeline' }, context),
+    },
+  ];
 }
 
 /** Whether `rescue` would begin the timeline's plan. */

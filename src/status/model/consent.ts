@@ -11,9 +11,9 @@ export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly num
   const isCorrupt = (id: number) =>
     status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state === 'Corrupt';
   const remedy = ids.every(isCorrupt)
-    ? 'The replica there cannot be loaded. Unless you can mend its files, say that it is gone.'
-    : 'Bring that disk back, or make sure that it never starts again, and say that it is gone.';
-  return `More may be on ${nameSafekeepers(ids)}. ${remedy}`;
+    ? 'The replica there cannot be loaded. Unless you can repair its files, declare it gone.'
+    : 'Bring that disk back, or make sure that it never starts again and declare it gone.';
+  return `More WAL may be on ${nameSafekeepers(ids)}. ${remedy}`;
 }
 
 /** The safekeeper whose pod the operator is restarting. Nobody is asked to give that one up. */

@@ -45,7 +45,7 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
     walLostBytes > 0
       ? `; without ${formatBytes(walLostBytes)} of committed WAL${seen === '' ? '' : `, last seen at ${seen}`}`
       : isPlan && seen !== '' && hasForgotten(entry)
-        ? `; nothing was read since ${seen}`
+        ? `; the replicas were last read at ${seen}`
         : '';
   const branches =
     lostBranches.length === 0
@@ -69,7 +69,10 @@ function whatIsLeft({
     hasCompute && foreignTerm === undefined && 'a running compute',
     survivor === undefined && (remoteLsn ?? '0/0') !== '0/0' && 'WAL in remote storage',
     pageserverLsn !== undefined && 'the pageserver',
-    !hasCompute && survivor === undefined && restarts.length > 0 && 'any compute that still runs (the seals hide it)',
+    !hasCompute &&
+      survivor === undefined &&
+      restarts.length > 0 &&
+      'any compute that still runs (none can be seen while the replicas are sealed)',
   ]
     .filter((each) => each !== false)
     .join(', ');
@@ -77,14 +80,14 @@ function whatIsLeft({
 
 function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPartialSegments }: RescueEntry) {
   const remote = readsPartialSegments === true ? 'remote storage' : 'whole segments in remote storage';
-  const from = source === undefined ? "at the pageserver's position" : `behind the WAL of safekeeper ${source}`;
+  const from = source === undefined ? "at the pageserver's position" : `after the WAL of safekeeper ${source}`;
   return [
     survivor === undefined
-      ? `${from}, with what ${remote} and a running compute add`
+      ? `${from}, plus any later WAL from ${remote} or a running compute`
       : `from safekeeper ${survivor}, which is copied to the others`,
     waitsFor !== undefined && 'only if its ancestor gets the branch point back; otherwise it is retired',
     lacksPreviousRecord === true &&
-      'if they add nothing, behind an empty record that Postgres needs to start; a compute that comes later cannot join',
+      'if there is no later WAL, the rescue writes an empty WAL record, which Postgres needs to start; an old compute that reconnects after that cannot continue',
   ];
 }
 
@@ -108,7 +111,7 @@ function whatIsUnknown(entry: RescueEntry) {
   const mayLack = wasAtRest !== true || walLostBytes > 0;
   return [
     wasAtRest === true
-      ? 'whether there were commits in the last moments: the timeline was at rest, and the pageserver saw none'
+      ? 'whether there were commits in the last moments: the timeline was idle, and the pageserver saw none'
       : 'whether the lost disks had later commits, which are lost unless a compute still has them',
     mayLack &&
       survivor !== undefined &&
@@ -120,9 +123,10 @@ function whatIsUnknown(entry: RescueEntry) {
       `what partial segments in remote storage have: ${MENTIONS.inspectRemoteStorage} shows that`,
     walLostBytes > 0 &&
       (entry.restarts ?? []).length > 0 &&
-      'how much of that WAL sealed replicas in quarantine/ have: it is taken when their pods restart',
+      'how much of the lost WAL is in sealed replicas in quarantine/: the rescue uses it when their pods restart',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
-    pageserverLsn === undefined && 'whether the pageserver is ahead, so that no compute starts: set spec.pageservers',
+    pageserverLsn === undefined &&
+      'whether the pageserver is ahead, in which case no compute can start: set spec.pageservers',
   ];
 }
 
@@ -134,7 +138,7 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL`,
     pageserverLsn !== undefined &&
-      "for an upload: the tenant's checkpoint_timeout, which is put back, and if need be its attachment",
+      "to force an upload, the tenant's checkpoint_timeout is changed and put back; if necessary, the tenant is attached again",
   ];
 }
 

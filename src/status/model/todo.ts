@@ -147,8 +147,8 @@ function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], cont
   if (findings.some(({ reason }) => reason === 'NoPods')) {
     const text =
       identities.length > 0
-        ? 'All pods are gone. Unless their workload was removed or has other labels now, correct what refuses new ones.'
-        : 'No pod was found. If spec.discovery.pods.selector is right, correct what refuses the pods.';
+        ? 'All pods are gone. Unless their workload was removed or has other labels now, find out why new pods are refused.'
+        : 'No pod was found. If spec.discovery.pods.selector is right, find out why the pods are refused.';
     return [{ text, command: commandFor(cluster, { kind: 'ListRefusals' }, context) }];
   }
   const pods = podsOf(cluster, ids);
@@ -256,7 +256,8 @@ function objectSteps({ cluster, groups }: ClusterFacts, context: ViewContext): N
     cluster.spec.inventory?.timelines !== 'None'
   )
     return [];
-  const text = 'Give the blocked timelines objects, which say what each needs.';
+  const text =
+    'Have the operator create SafekeeperTimeline objects for the blocked timelines. Their status says what each one needs.';
   return [{ text, command: commandFor(cluster, MAKE_OBJECTS, context) }];
 }
 
@@ -284,7 +285,7 @@ function newListSteps({ cluster, groups }: ClusterFacts): Note[] {
   const group = groups.findLast(({ example }) => needsNewList(example));
   return [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. Each needs it once its timeline is copied, and counts until it has connected.`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. Each needs it once its timeline is copied, and is counted here until it has connected.`,
       ...(group === undefined ? {} : { group }),
     },
   ];

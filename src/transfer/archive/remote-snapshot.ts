@@ -90,7 +90,7 @@ export async function openRemoteSnapshot(
   const wantedLsn = maxLsn(wal.fromLsn, sinceLsn ?? lsn(usualLsn < 0n ? 0n : usualLsn));
   const startLsn = await findStart(objects, wal, server.pgVersion, signal);
   const end = await findEnd(objects, wal, startLsn, server.pgVersion, knownTerm, signal);
-  if (end === undefined) throw missing(id, 'no record begins in what is there');
+  if (end === undefined) throw missing(id, 'no WAL record begins in what is there');
   const first = segmentNumber(maxLsn(startLsn, minLsn(wantedLsn, end.commitLsn)), walSegmentSize);
   const last = segmentNumber(lsn(end.flushLsn - 1n), walSegmentSize);
   const count = Number(last - first) + 1;

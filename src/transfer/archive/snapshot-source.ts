@@ -96,7 +96,7 @@ function explainCut(url: string, status: TimelineStatus, cause: unknown): Failur
   const atBoundary = flushLsn > 0n && flushLsn % BigInt(server.walSegmentSize) === 0n;
   const tooLong = explainLength({ ...status, walSegmentSize: server.walSegmentSize });
   const hint = atBoundary
-    ? '; its WAL ends exactly on a segment boundary, which safekeepers cannot send: write one more record (for example a checkpoint) on the compute'
+    ? '; its WAL ends exactly on a segment boundary, which safekeepers cannot send: write one more WAL record (for example a checkpoint) on the compute'
     : tooLong === undefined
       ? ''
       : `; ${tooLong}: stop the safekeeper, and name its data directory with --from`;

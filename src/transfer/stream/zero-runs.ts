@@ -133,13 +133,13 @@ export class ZeroRunDecoder implements AsyncIterableIterator<Uint8Array> {
     if (this.headerBytes < HEADER_BYTES) return;
     if (this.header >= RUN) this.runLeft = this.header - RUN;
     else this.literalLeft = this.header;
-    if (this.runLeft + this.literalLeft === 0) throw broken('a record has no length');
+    if (this.runLeft + this.literalLeft === 0) throw broken('an entry has no length');
     this.header = 0;
     this.headerBytes = 0;
   }
 
   private finish(): IteratorResult<Uint8Array, void> {
-    if (this.literalLeft > 0 || this.headerBytes > 0) throw broken('it ends within a record');
+    if (this.literalLeft > 0 || this.headerBytes > 0) throw broken('it ends within an entry');
     return { done: true, value: undefined };
   }
 }

@@ -9,7 +9,7 @@ import type { Blocker } from '../../../src/protection/disruptions/blocker.ts';
 const ID = 2n as SafekeeperId;
 const NO_RESTORE: Blocker = {
   reason: 'NoRestore',
-  message: 'its successor would have no restore',
+  message: 'the new pod would have no restore',
   advice: { text: 'Inject it' },
   isPassing: false,
 };

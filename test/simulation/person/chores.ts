@@ -183,7 +183,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       resources.annotate(timeline!, annotations.rescue, `${/(\w+) keep-branch$/.exec(lead)![1]} retire`),
   },
   'gives up the timeline for a branch': {
-    words: /go on in a branch, which retires this timeline/,
+    words: /go on in a new branch, which retires this timeline/,
     applies: hasTimeline,
     perform: (world, { timeline }) =>
       world.resources.annotate(timeline!, annotations.rescue, `${rescueOf(world, timeline!)?.id} retire`),

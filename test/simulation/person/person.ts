@@ -106,7 +106,7 @@ export class Person {
     if (name.startsWith('kubectl safekeepers rescue') && neon.timelines.some((each) => each.isWantedAgain))
       return false;
     if (/^kubectl delete .*skt/.test(name)) return timeline?.isDeleted === true || !/on purpose|instead/.test(lead);
-    if (name.includes('--gone') && lead.includes('Unless you can mend its files')) return true;
+    if (name.includes('--gone') && lead.includes('Unless you can repair its files')) return true;
     const isGone = (id: number) => retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id)));
     const givenUp = [...name.matchAll(/--gone (\S+)|repair (\d+) .*--accept-loss/g)];
     return givenUp.flatMap((match) => match.findLast(Boolean)!.split(',').map(Number)).every(isGone);

@@ -42,7 +42,7 @@ export function many(count: number, prefix: string, status: SafekeeperTimelineSt
 export function waitingStatus(reason: string): SafekeeperTimelineStatus {
   return {
     redundancy: '2/3',
-    message: 'At risk: The recovery of safekeeper 2 is queued behind others.',
+    message: 'At risk: The recovery of safekeeper 2 is queued until other recoveries have finished.',
     replicas: [present(1), lost(2), present(3)],
     conditions: conditions({ ...PULLING, Reconciling: ['True', reason] }),
   };

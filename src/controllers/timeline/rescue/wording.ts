@@ -24,7 +24,8 @@ export type Obstacle = Pick<RescueEntry, 'refusal'> & Pick<Advice, 'action'> & {
 
 export function describeDisabled(observed: Observed): Obstacle {
   return {
-    problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
+    problem:
+      'spec.recovery.mode is Disabled. Set it to Propose: the rescue can then run, and other recoveries wait for your approval.',
     action: setRecovery(observed, 'mode', 'Propose'),
   };
 }
@@ -40,7 +41,7 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
     : `Too few intact replicas are left (${summary(replicas)}).`;
   const ahead =
     plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
-      ? ` No replica reaches the pageserver's position, ${formatLsn(plan.pageserverLsn)}, so none can be a donor, and forgetting the loss would leave a database that does not start.`
+      ? ` No replica reaches the pageserver's position, ${formatLsn(plan.pageserverLsn)}, so none can be a donor. Accepting the replicas as they are would leave a database that does not start.`
       : '';
   return what + ahead;
 }
@@ -51,7 +52,7 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
   const refuse = (problem: string, action: Action) => ({ refusal, problem, action });
   const branch = (why: string) =>
     refuse(
-      `${why} Dump the data of a running compute, and go on in a branch, which retires this timeline.`,
+      `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`,
       createBranch(observed, input),
     );
   switch (refusal) {
@@ -89,10 +90,10 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         'A replica has later WAL that the pageserver does not take: earlier WAL is missing, or it is another history.',
       );
     case 'ShardsDiffer':
-      return branch('Its shards are at different positions, and no WAL is left to level them.');
+      return branch('Its shards are at different positions, and no WAL is left to bring them to the same one.');
     case 'NoPreviousRecord':
       return branch(
-        "The pageserver has lost the record before its position in a crash, so Postgres cannot start there. The rescue writes a new one, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
+        "The pageserver has lost the WAL record before its position in a crash, so Postgres cannot start there. The rescue writes a new one, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
       );
     case 'SafekeeperTooOld':
       return { refusal, ...describeTooOld(observed, input) };
@@ -109,7 +110,7 @@ function describeTooOld(observed: Observed, { members }: RescueInput): Obstacle 
     action: { kind: 'Check' },
   };
   return {
-    problem: `Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. ${text}.`,
+    problem: `Safekeepers before release-9129 of Neon cannot create a timeline again after it was removed from them, unless they restart. ${text}.`,
     action,
   };
 }
@@ -117,7 +118,10 @@ function describeTooOld(observed: Observed, { members }: RescueInput): Obstacle 
 function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: RescueInput): [string, Action] {
   const { message, advice } = (id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id)) ?? {};
   const remedy = advice === undefined ? '' : ` ${advice.text}.`;
-  return [`It has to restart safekeeper ${id}, but ${message}.${remedy}`, advice?.action ?? { kind: 'ListPods' }];
+  return [
+    `The rescue has to restart safekeeper ${id}, but ${message}.${remedy}`,
+    advice?.action ?? { kind: 'ListPods' },
+  ];
 }
 
 /** As the end of "Retired: …". */
@@ -143,7 +147,7 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
   const first = beforeStop(observed, [id], MOVE_IN_PLACE);
   if (first !== undefined)
     return {
-      problem: `Safekeeper ${id} has a directory of this timeline, which takes a restart to move away. ${first.text}.`,
+      problem: `Safekeeper ${id} has a directory of this timeline, which can be moved away only during a restart. ${first.text}.`,
       action: first.action,
     };
   const ids = movedTogether(observed, input, id);
@@ -151,7 +155,7 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
   return {
     problem:
       describeComputeInTheWay(observed, id) +
-      `${who} a directory of this timeline, and no restore container that the operator could have move it away. ` +
+      `${who} a directory of this timeline, and no restore container with which the operator could move it away. ` +
       (ids.length === 1
         ? ''
         : 'Take one at a time, and start no compute on the timeline until they have their copies. ') +
@@ -173,7 +177,7 @@ export function describeReopen(observed: Observed, { decision }: RescueInput, id
   const advice: Advice = { text: 'Restart it, and run rescue again' };
   const restart = { id, needsRestore: false };
   const given = byPerson(observed, id, { advice, restart }, 'Restart its pod before you run rescue again') ?? advice;
-  const problem = `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. ${given.text}.`;
+  const problem = `Safekeeper ${id} refuses the timeline, because the rescue has removed its replica. ${given.text}.`;
   if (given === advice || given.action !== undefined || decision?.order !== 'Cancel')
     return { problem, action: given.action };
   return {
@@ -192,7 +196,7 @@ export function describeUnreadStorage(
   const why = step.kind === 'CannotProbe' ? 'Its restore container has no access.' : failure;
   if (why === undefined) return undefined;
   return {
-    problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or give up their commits with the command. ${why}`,
+    problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or use the command to give up the commits in those segments. ${why}`,
     action: { kind: 'AnnotateTimeline', key: 'safekeeper.dev/rescue', value: `${rescue.id} skip-partial-segments` },
   };
 }
@@ -241,11 +245,11 @@ function describeWait(
 function describePhase(rescue: Rescue): string {
   switch (rescue.phase) {
     case 'Uploading':
-      return 'has the pageserver upload its position';
+      return 'makes the pageserver upload its data to remote storage';
     case 'Feeding':
       return `gives the pageserver the WAL of safekeeper ${rescue.source}`;
     case 'Appending':
-      return 'writes the record that Postgres needs to start';
+      return 'writes the WAL record that Postgres needs to start';
     case 'Retired':
       return 'has given the timeline up';
     case 'Copying':
@@ -293,7 +297,7 @@ function describeComputeInTheWay({ observation, rescue, record, timeline }: Obse
     status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
   if (hasWal(status) && !isGivenUp) return '';
   const does = hasWal(status) ? 'writes the history that is given up' : 'sends no WAL';
-  return `A compute that ${does} would create the replica again before its copy. ${stopCompute(timeline)}`;
+  return `A compute that ${does} would create the replica again before the rescue can copy it. ${stopCompute(timeline)}`;
 }
 
 /** Afterwards it would take a restart, which brings the seals of all timelines back. */
@@ -305,7 +309,7 @@ function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: R
 
 /** The cluster's steps show this below the advice to stop no compute, and without the timeline's name. */
 function stopCompute({ timelineId }: TenantTimelineId): string {
-  return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it after all. `;
+  return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
 }
 
 function isOnlyGreeted({ term, flushLsn }: ReplicaStatus): boolean {
