@@ -9,7 +9,7 @@ export interface Advice {
   readonly text: string;
   /** The command for the last sentence. */
   readonly action?: Action | undefined;
-  /** Set if the command is part of that sentence: what follows it there, which may be nothing. */
+  /** Set if the command stands inside that sentence. It is the text after the command, and may be empty. */
   readonly rest?: string | undefined;
   /** Whole sentences that follow: other ways, or how to avoid a next time. */
   readonly note?: string | undefined;
@@ -73,7 +73,7 @@ type OtherAction =
   /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
-/** A call of a program, without what only its {@link Reader} knows. */
+/** A call of a program, without the program's name and the connection flags, which the {@link Reader} adds. */
 export interface Invocation {
   readonly program: 'Kubectl' | 'Plugin' | 'Decode';
   readonly args: string[];
@@ -118,7 +118,7 @@ export interface Part {
   readonly pipeline?: Invocation[] | undefined;
 }
 
-/** Advice with all that is known before its {@link Reader} is. */
+/** Splits advice into texts and commands, which {@link describePart} later completes for a {@link Reader}. */
 export function partsOf(steps: Steps, address: Address): Part[] {
   const parts: Part[] = [];
   let open = '';
@@ -184,7 +184,7 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
     case 'ShowRescue':
       return own('rescue', ...inNamespace, '--dry-run');
     case 'RescueWithout':
-      // Another cluster of the namespace may have the same ids.
+      // Names the cluster, because another one in the namespace may have the same safekeeper ids.
       return own('rescue', `skc/${cluster}`, ...inNamespace, ...consentFlags(action.gone, action.deletesOutdated));
     case 'RescueTimeline':
       return own('rescue', object, ...inNamespace);

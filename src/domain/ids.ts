@@ -23,18 +23,21 @@ export function parseTimelineId(text: string): TimelineId | undefined {
   return parseId(text) as TimelineId | undefined;
 }
 
-/** Programs in JavaScript may pass anything to the library. */
+/** Takes `unknown`, because JavaScript callers of the library may pass anything. */
 function parseId(text: unknown): string | undefined {
   if (typeof text !== 'string') return undefined;
   if (isCanonicalId(text)) return text;
   return HEX_32.test(text) ? text.toLowerCase() : undefined;
 }
 
-/** Unanchored: an id as people have it, also in the form of a UUID or of Postgres' `bytea`. */
+/** Matches an id as people type or paste it: 32 hex digits, a UUID, or Postgres' `bytea` form. It is not anchored. */
 export const TYPED_ID_PATTERN = '(?:\\\\x)?[0-9a-f]{32}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
 const TYPED_ID = new RegExp(`^\\s*(?:${TYPED_ID_PATTERN})\\s*$`, 'i');
 
-/** The hex digits of such an id; any other text stays. Not for directory names and requests, which have one form. */
+/**
+ * Returns the hex digits of an id that matches {@link TYPED_ID_PATTERN}, and any other text unchanged. Do not use it
+ * for directory names and requests, which allow only one form.
+ */
 export function idDigits(typed: string): string {
   return TYPED_ID.test(typed) ? typed.replaceAll(/[^0-9a-f]/gi, '') : typed;
 }
@@ -49,7 +52,7 @@ export function parseTypedTimeline(tenant: unknown, timeline: unknown): TenantTi
 /** Whether it is an id in lower case, the form of directory names. */
 export function isCanonicalId(text: string): boolean {
   if (text.length !== 32) return false;
-  // A regular expression takes three times as long, and each scan checks all ids.
+  // A loop, because a regular expression takes three times as long, and each scan checks all ids.
   for (let at = 0; at < text.length; at++) if (IS_DIGIT[text.charCodeAt(at)] !== 1) return false;
   return true;
 }

@@ -2,7 +2,7 @@ import type { SafekeeperId } from './ids.ts';
 import type { Lsn } from './lsn.ts';
 import type { Term } from './term.ts';
 
-/** How far one acceptor's log reaches, and the term of its last vote. */
+/** How far one replica's log reaches, and the term of its last vote. */
 export interface LogPosition {
   readonly lastLogTerm: Term;
   readonly flushLsn: Lsn;
@@ -19,8 +19,8 @@ export function compareLogEnds(a: LogEnd, b: LogEnd): number {
 }
 
 /**
- * Order by (last_log_term, flush_lsn, term, commit_lsn). The log comes before `term`: an acceptor with a high term and
- * a shorter log only voted late, and copying it could drop acknowledged WAL.
+ * Order by (last_log_term, flush_lsn, term, commit_lsn). The log comes before `term`: a replica with a high term and a
+ * shorter log only voted late, and copying it could drop acknowledged WAL.
  */
 export function compareLogPositions(a: LogPosition, b: LogPosition): number {
   return compareLogEnds(a, b) || compare(a.term, b.term) || compare(a.commitLsn, b.commitLsn);

@@ -14,7 +14,7 @@ export function generation(value: number): Generation {
   return value as Generation;
 }
 
-/** An acceptor of a configuration. Computes reach it at `host` and `pgPort`. */
+/** A safekeeper in a membership configuration. Computes reach it at `host` and `pgPort`. */
 export interface Member {
   readonly id: SafekeeperId;
   readonly host: string;
@@ -40,14 +40,14 @@ export function isMember(membership: Membership, id: SafekeeperId): boolean {
   return [...membership.members, ...(membership.newMembers ?? [])].some((member) => member.id === id);
 }
 
-/** The smallest number of acceptors that is a majority of `memberCount`. */
+/** The smallest number of members that is a majority of `memberCount`. */
 export function quorumSize(memberCount: number): number {
   return Math.floor(memberCount / 2) + 1;
 }
 
 /**
- * Number of members with their own history that a recovery must have read, so that they include a holder of every
- * acknowledged record and a voter of every won term ("The witness bound" in docs/internals/recovery.md): 2 of 3, 3 of 5.
+ * How many witnesses a recovery must read: 2 of 3, or 3 of 5. That many always include one that has every acknowledged
+ * WAL record, and one that voted in every term that was won ("The witness bound" in docs/internals/recovery.md).
  */
 export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { Brand } from '../base/brand.ts';
 import type { Lsn } from './lsn.ts';
 
-/** Consensus term: unsigned 64 bit. On one acceptor it never decreases. */
+/** Consensus term: unsigned 64 bit. On one replica it never decreases. */
 export type Term = Brand<bigint, 'Term'>;
 
 const U64_MAX = 2n ** 64n - 1n;
@@ -39,7 +39,7 @@ export function lastLogTerm(history: TermHistory, flushLsn: Lsn): Term {
   return last;
 }
 
-/** The term `distance` above, or the highest possible one, because a remote safekeeper may report any term. */
+/** The term plus `distance`, capped at the highest possible term, because a safekeeper may report any value. */
 export function termAbove(value: Term, distance: bigint): Term {
   return value > U64_MAX - distance ? term(U64_MAX) : term(value + distance);
 }
@@ -48,11 +48,14 @@ export function maxTerm(a: Term, b: Term): Term {
   return a >= b ? a : b;
 }
 
-/** An election adds 1 to a term, so elections never reach a fence, nor the fence of the next second. */
+/**
+ * How far the fence term advances each second. An election adds only 1, so elections never catch up with the next
+ * fence.
+ */
 const TERMS_PER_SECOND = 1024n;
 
 /**
- * The term of a new fence. It follows the clock, so that fences of two operators are in order without an announcement.
+ * The term of a new fence. It follows the clock, so that the fences of two operators are ordered without coordination.
  */
 export function fenceTerm(highest: Term, wallTimeMs: number): Term {
   const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));

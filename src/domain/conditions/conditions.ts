@@ -159,7 +159,7 @@ export function messageOf(outcome: Outcome): string {
   return verdictOf(outcome).message;
 }
 
-/** `2/3`: members with their own history, of all members. */
+/** `2/3`: the number of witnesses, and of all members. */
 export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'members' | 'replicas'>): string {
   const present = replicas.filter(isWitness).length;
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;

@@ -1,6 +1,6 @@
 import { type Action, type Address, commandOf } from '../advice.ts';
 
-/** Text that the manual writes as Markdown, and views without it. */
+/** Text with links and code. The manual renders it as Markdown, and the status as plain text. */
 export type Prose = string | readonly Phrase[];
 
 type Phrase = string | Action | Marked;

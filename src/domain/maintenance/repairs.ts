@@ -4,17 +4,20 @@ import { areMajority } from '../membership.ts';
 import type { Seed } from '../rescue/seed.ts';
 import { dependsOn, type JudgedTimeline, quorumOf, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
 
-/** A repair that a person has allowed although it gives something up. */
+/** A repair that may lose commits, and that a person has allowed. */
 export interface AcceptedRepair {
   readonly timeline: string;
   readonly proposal: string;
   readonly seed: Seed | undefined;
 }
 
-/** For one restart. Each is up to 500 bytes in the pod's annotation. */
+/** The most seeds that one restart plants. Each takes up to 500 bytes of the pod's annotation. */
 const SEEDS_MAX = 250;
 
-/** Timelines that need a restart of a safekeeper, for each one that may be restarted. No setting binds a person. */
+/**
+ * For each safekeeper that may be restarted now, the timelines that need this restart. With `isByPerson`, settings that
+ * forbid restarts by the operator are ignored.
+ */
 export function findRepairs(
   records: readonly JudgedTimeline[],
   isUp: (id: SafekeeperId) => boolean,
@@ -22,7 +25,7 @@ export function findRepairs(
   isBraked = false,
   isByPerson = false,
 ): Map<number, { timelines: string[]; cause: Reason | undefined }> {
-  // Each restart costs the same, for however many timelines.
+  // Rescues wait while another one is about to need a restart too, because one restart can serve them all.
   const isGathering = records.some(({ verdict }) => verdict?.rescue === 'Preparing');
   const allowed = records.filter(({ verdict }) => {
     if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
@@ -34,7 +37,7 @@ export function findRepairs(
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
   const bringsQuorum = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
-  // Any timeline of a crashing safekeeper may be the one that is repaired.
+  // The restart of a crashing safekeeper may repair any of its timelines, so all of them must allow it.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
   const wanted = new Set([
@@ -42,7 +45,8 @@ export function findRepairs(
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
-  // Bad replicas on two safekeepers make each needed until the other is repaired. One restart may then pause commits.
+  // If two safekeepers have bad replicas, each is needed until the other is repaired. To break that deadlock, one
+  // restart may pause commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
@@ -57,7 +61,7 @@ export function findRepairs(
   return new Map(
     [...spare, ...deadlocked].map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
-      // One that is stuck may have nothing to replace.
+      // Prefer any cause to `ReplicaStuck`, because the restart may have nothing to replace for a stuck replica.
       const causes = own.map(({ verdict }) => causeOf(verdict));
       const cause = isForRescue(id) ? 'Rescuing' : (causes.find((each) => each !== 'ReplicaStuck') ?? causes[0]);
       return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];
@@ -72,7 +76,10 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
   return sortedIds(ids);
 }
 
-/** Of two members each is needed for commits, so no better moment for the repair will come. */
+/**
+ * Whether `id` is the only member that is not sound. If the timeline needs it even so, as with two members, no better
+ * moment for the repair will come.
+ */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
   id: SafekeeperId,
@@ -82,19 +89,28 @@ function isOnlyBadMember(
   return verdict.sets.flat().every((each) => each === id || (soundMembers(verdict).includes(each) && isUp(each)));
 }
 
-/** The timeline's own rescue needs the restart. The member that could commit meanwhile was given up, or a seed replaces no later WAL. */
+/**
+ * Whether the timeline's own rescue can go on only by this restart. That is so if the member that could commit
+ * meanwhile was given up, or if the restart plants a seed, which replaces no later WAL.
+ */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
-/** While it is away, only replicas without their history are left to elect a leader, and nobody has accepted a loss. */
+/**
+ * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. While it is away, only replicas that
+ * lack commits are left to elect a leader.
+ */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
     verdict?.rescue === undefined && (verdict?.witnesses.includes(id) === true || verdict?.survivor === Number(id))
   );
 }
 
-/** Its bad replicas could elect a leader by themselves, and `rescue` offers a plan. Other rescues wait for that decision. */
+/**
+ * Whether `rescue` offers a plan for the timeline, and its bad replicas could elect a leader without the survivor.
+ * Rescues of other timelines must then wait for the decision before they restart the survivor.
+ */
 function awaitsDecision(
   { verdict }: JudgedTimeline,
   survivor: SafekeeperId,
@@ -109,7 +125,10 @@ function awaitsDecision(
   );
 }
 
-/** Without a quorum, the restart takes away the only vote that could lose commits. */
+/**
+ * Whether `id` has the only hollow replica of a timeline without a quorum. Its restart is safe, because that takes away
+ * the only vote that could lose commits.
+ */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,
   id: SafekeeperId,
@@ -120,7 +139,10 @@ function isHollowBesideSurvivor(
   return having.includes(id) && mayPause(record, (each) => each !== id && isUp(each), [id]);
 }
 
-/** The restart would break the copy, or come just after that has brought the quorum back. */
+/**
+ * Whether a recovery is copying the timeline. A restart would break the copy, or stop commits just after the copy has
+ * brought the quorum back.
+ */
 function isBeingCopied({ verdict }: JudgedTimeline): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'Pulling' || reason === 'Verifying') === true;
 }
@@ -129,7 +151,7 @@ function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
   return !isStale && quorumOf(verdict) === 'False';
 }
 
-/** Whether the safekeeper's repair waits for a timeline that nothing will heal before it. */
+/** Whether the safekeeper's repair is deadlocked: it waits for another timeline that cannot be healed first. */
 export function isRepairBlocked(
   records: readonly JudgedTimeline[],
   id: SafekeeperId,
@@ -152,7 +174,10 @@ export function isRepairBlocked(
   );
 }
 
-/** Under the brake only a seal beside a survivor with a waiting compute has that reason. */
+/**
+ * Whether the repair replaces a seal. Under the storm brake, only a seal beside a survivor with a waiting compute has
+ * this reason.
+ */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
 }
@@ -179,7 +204,7 @@ function mayPause(
   return verdict.sets.flat().every((id) => (soundMembers(verdict).includes(id) && isUp(id)) || isHarmless(id));
 }
 
-/** As `tenant/timeline`. */
+/** The timelines whose replica the next `restore` of this safekeeper should replace, as `tenant/timeline`. */
 export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId): string[] {
   const names: string[] = [];
   for (const { verdict, name } of records) if (verdict?.bad === id) names.push(name.key);

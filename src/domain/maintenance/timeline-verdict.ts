@@ -9,26 +9,35 @@ type Ids = readonly SafekeeperId[];
 /** The result of a timeline's last reconcile, without texts and positions. */
 export interface TimelineVerdict {
   readonly conditions: readonly Omit<Condition, 'message'>[];
-  /** Empty while the members are not known. */
+  /** The members: one set, or two in a joint configuration. Empty while the members are not known. */
   readonly sets: readonly Ids[];
-  /** Of unknown members: all that may be one, at least three, and an odd number. */
+  /**
+   * The number of members. If they are unknown, it counts every safekeeper that may be one, and is odd and at least
+   * three.
+   */
   readonly memberCount: number;
-  /** Members with their own history, and those that may serve a compute. */
+  /** `witnesses`: reachable members with an intact replica. `serving`: members that may be serving a compute. */
   readonly witnesses: Ids;
   readonly serving: Ids;
-  /** Safekeepers that have shown a replica, and those that gave no usable response. Lists have to agree with that. */
+  /**
+   * `having`: safekeepers that reported a replica. `unanswered`: those that gave no usable response. Their timeline
+   * lists are compared with these, to notice when the verdict is out of date.
+   */
   readonly having: Ids;
   readonly unanswered: Ids;
   readonly sealed?: Ids | undefined;
   /** Members whose replica is corrupt or damaged. */
   readonly broken?: Ids | undefined;
-  /** Result of `findOutvoted`. */
+  /** Hollow replicas that would lose any election; see `findOutvoted`. */
   readonly outvoted?: Ids | undefined;
-  /** Whether it was deleted or never existed, so that it needs no safekeeper. */
+  /** Whether the timeline was deleted or never existed, so that it needs no safekeeper. */
   readonly isObsolete: boolean;
-  /** Its deletion is beyond doubt: the storage controller has said so, or only a minority still has it. */
+  /** Whether the timeline is certainly deleted: the storage controller has said so, or only a minority still has it. */
   readonly isLeftover?: boolean;
-  /** Whether there is more to say than its cluster says, which reports unreachable safekeepers. */
+  /**
+   * Whether the timeline has a problem of its own. Unreachable safekeepers do not count, because the cluster reports
+   * those.
+   */
   readonly isRemarkable: boolean;
   /** Whether it has to be read again before its next periodic check. */
   readonly needsAttention: boolean;
@@ -36,33 +45,41 @@ export interface TimelineVerdict {
   readonly detached?: Ids | undefined;
   /** The member whose restart would repair its replica. */
   readonly repair?: SafekeeperId | undefined;
-  /** The member that its next `restore` should replace, even while too few witnesses respond. */
+  /**
+   * The member whose replica `restore` should replace at its next start. It is set even while too few witnesses
+   * respond.
+   */
   readonly bad?: SafekeeperId | undefined;
   /** Id of the proposal by which a person has allowed that repair. */
   readonly acceptedLoss?: string | undefined;
-  /** The decision that is being carried out, also while its member is away. A roster may name no other. */
+  /**
+   * The person's decision that is being carried out, even while its member is away. A roster must not name any other.
+   */
   readonly decisionInForce?: string | undefined;
-  /** What that repair puts in place of the replica, if no copy. */
+  /** The seed that the repair plants in place of the replica. Undefined if it makes a copy. */
   readonly seed?: Seed | undefined;
   readonly lostBranches?: LostBranches | undefined;
-  /** Of a branch: the rescue of an ancestor that has cut it off. */
+  /** For a branch: the id of the ancestor's rescue that gave up its branch point. */
   readonly lostWith?: string | undefined;
   /** Set during a rescue. `Preparing`: it will soon need a restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
-  /** Set while `rescue` would begin one. */
+  /** Set while the command `rescue` could begin a rescue. */
   readonly isRescuable?: boolean | undefined;
   /** The member whose WAL that rescue would keep. It may be hollow. */
   readonly survivor?: number | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
-  /** Whether the timeline's settings let the operator restart that one. */
+  /** Whether the timeline's settings let the operator restart the member in `repair`. */
   readonly allowsRestart?: boolean;
   readonly isTermAhead: boolean;
   /** Why the storage controller has not changed its members yet. */
   readonly migrationProblem: string | undefined;
 }
 
-/** The members that would go on committing without another one. Every decision to stop a safekeeper rests on this. */
+/**
+ * The members that commits can count on: witnesses that keep up with the compute. Every decision to stop a safekeeper
+ * rests on this.
+ */
 export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids {
   return witnesses.filter((id) => !detached.includes(id));
 }
@@ -71,7 +88,7 @@ export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids
 export interface JudgedTimeline {
   readonly name: { readonly key: string };
   readonly verdict: TimelineVerdict | undefined;
-  /** Whether something has happened since the verdict that it may not have seen. */
+  /** Whether something has happened since the verdict, which may therefore be out of date. */
   readonly isStale: boolean;
   /** Whether the safekeeper is a member, or may be. */
   involves(id: SafekeeperId): boolean;
@@ -84,8 +101,8 @@ export function hasNoneToSpare(verdict: TimelineVerdict, isUp: (id: SafekeeperId
 }
 
 /**
- * Whether the timeline cannot do without the safekeeper now, or may not. `isUp`: it responded to the last scan, and is there to
- * stay. `status.maintenance` and the repairs rest on this alone.
+ * Whether the timeline needs the safekeeper now, or might need it. `isUp` says that a safekeeper responded to the last
+ * scan, and is not about to stop. `status.maintenance` and the repairs rest on this alone.
  */
 export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
   const { verdict } = record;
@@ -93,7 +110,7 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   if (record.isStale || verdict === undefined) return true;
   const { sets, memberCount, serving, unanswered, sealed = [] } = verdict;
   const sound = soundMembers(verdict).filter(isUp);
-  // It has no replica to take away, or no better moment will come.
+  // A safekeeper with a sealed replica, or with none, adds nothing to the quorum, so the timeline can do without it.
   if (sealed.includes(id) || (sets.length === 1 && !serving.includes(id) && !unanswered.includes(id))) return false;
   if (sound.length >= memberCount) return false;
   const others = sound.filter((other) => other !== id);

@@ -16,7 +16,7 @@ export interface Past {
   readonly memberFacts: MemberFacts;
   /** Since when each missing replica is missing, in monotonic ms. */
   readonly losses: ReadonlyMap<SafekeeperId, { readonly sinceMs: number }>;
-  /** Whether a former operator has seen it. */
+  /** Whether an earlier operator process has seen the timeline. */
   readonly isInherited: boolean;
   /** Whether any safekeeper is known to have had it. */
   readonly wasSeen: boolean;
@@ -29,9 +29,9 @@ export interface Grace {
 }
 
 /**
- * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
- * timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller or a pageserver lists it. `wasListed`: a
- * safekeeper once did.
+ * Returns a milder outcome than a lost quorum if the timeline was never seen on the safekeepers that lack it: the id
+ * may be wrong, or the timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller or
+ * a pageserver lists the timeline. `wasListed`: a safekeeper once did.
  */
 export function judgeNeverComplete(
   { reason }: Blocked,
@@ -67,15 +67,15 @@ export function isDisappearing(
   { nowMs, gracePeriodMs }: Grace,
 ): boolean {
   if (replicas.every(({ status }) => status === undefined)) return true;
-  // One safekeeper may have deleted by mistake what the others still have.
+  // If replicas remain after the grace period, warn: one safekeeper may have deleted the timeline by mistake.
   return !isWarned && nowMs - sinceMs < gracePeriodMs;
 }
 
-/** Where a timeline is to be found, beside its replicas. */
+/** What is known of where a timeline exists, apart from the reads of its replicas. */
 export interface Whereabouts {
   /** The storage controller lists it. */
   readonly isNamed: boolean;
-  /** All safekeepers are known and have sent lists, none with it. */
+  /** All safekeepers are known and have listed their timelines, and no list has this one. */
   readonly isListedNowhere: boolean;
   readonly hasObject: boolean;
   /** All of today's safekeepers, and those of them that should respond. */
@@ -84,8 +84,8 @@ export interface Whereabouts {
 }
 
 /**
- * Whether nothing is left to remember: no safekeeper has the timeline, and it was deleted, or has no object and never was on
- * one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
+ * Whether the operator may forget the timeline: no safekeeper has it, and it was deleted, or has no object and never
+ * was on one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
   const mayHaveIt = ({ id, state, status }: Replica) =>
@@ -101,15 +101,19 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 /** A request to the storage controller about a timeline that some safekeepers lack. */
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
-  /** One that still has it. The controller's lists also lack timelines that it does not manage, so they never condemn a last replica. */
+  /**
+   * A safekeeper that still has the timeline. The controller does not list timelines that it does not manage, so its
+   * lists alone never prove that a last replica is deleted.
+   */
   readonly holder: SafekeeperId | undefined;
-  /** Older responses do not count. */
+  /** Responses from before this time do not count. */
   readonly sinceMs: number;
 }
 
 /**
- * Whether to ask the storage controller before a loss is an alarm: safekeepers forget deletions, it does not. Without
- * generations it never even tells them.
+ * The request to send to the storage controller before a loss raises an alarm, or undefined if none is needed.
+ * Safekeepers forget deletions, but the controller does not. Without generations it does not even tell them of a
+ * deletion.
  */
 export function deletionQuery(
   reads: Observation,
@@ -124,7 +128,8 @@ export function deletionQuery(
   const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
   if (deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return undefined;
   const sinceMs = Math.min(nowMs, firstLossMs(past));
-  // It does not name a timeline that is still being created either.
+  // Do not ask about a new timeline: the controller does not list one that is still being created, so it would look
+  // deleted.
   const isOld =
     lacking.some((id) => holders.includes(id)) ||
     (past.wasSeen && nowMs - sinceMs >= gracePeriodMs) ||

@@ -8,8 +8,8 @@ import type { Replica } from '../replicas/replica-state.ts';
 // "Deleted means deleted" in docs/internals/recovery.md.
 
 /**
- * Safekeepers whose "deleted" counts, whether they say it now or said it before. That of a safekeeper which the timeline
- * has left does not, nor that of one which has the timeline again.
+ * Safekeepers whose response "deleted" counts, whether they give it now or gave it before. It does not count if the
+ * timeline has moved away from that safekeeper, or if the safekeeper has the timeline again.
  */
 export function deletersOf(
   remembered: readonly SafekeeperId[],
@@ -24,7 +24,10 @@ export function deletersOf(
   return deleters.filter((id) => (all.includes(id) || former.includes(id)) && !unseeded.includes(id));
 }
 
-/** Undefined unless the timeline was deleted. This program deletes nothing of what is left. */
+/**
+ * The plan for a deleted timeline; undefined if it was not deleted. The operator never deletes the replicas that are
+ * left.
+ */
 export function planDeletion(
   { sources: { deletedOn = [], listedBy = [] }, evidence }: Pick<PlanInput, 'sources' | 'evidence'>,
   members: Members | undefined,
@@ -33,7 +36,8 @@ export function planDeletion(
   const deleters = deletersOf(deletedOn, members, replicas);
   if (deleters.length === 0) return undefined;
   const left = replicas.flatMap(({ id, status }) => (status === undefined ? [] : [id]));
-  // Without known members a minority may be safekeepers that the timeline has left.
+  // If the members are unknown, a majority must say "deleted". A minority may be safekeepers that the timeline has
+  // left.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
@@ -47,9 +51,10 @@ export function planDeletion(
 }
 
 /**
- * Reads "deleted" and "not found" by what was seen before. A safekeeper forgets a deletion when it restarts. It also says
- * "deleted" of a timeline that a configuration took from it, and takes that back with a newer configuration. Should the
- * tombstone be that of a real deletion, it refuses the copy.
+ * Corrects the responses "deleted" and "not found" by what was seen before. "Not found" becomes "deleted" if the
+ * safekeeper said so earlier, because a restart makes it forget deletions. "Deleted" becomes "not found" if the
+ * safekeeper was excluded from the timeline and has been added again. That is safe: if the tombstone is from a real
+ * deletion, the safekeeper refuses the copy.
  */
 export function withTombstones(
   observation: Observation,
@@ -60,7 +65,8 @@ export function withTombstones(
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
-  // At its first read nothing is known of who had the timeline before.
+  // The tombstone may be from an exclusion only if no other member has one. At the first read of a timeline that cannot
+  // be judged, because its earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isMember(newest, id)).length === 1;

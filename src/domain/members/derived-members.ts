@@ -24,8 +24,9 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
 }
 
 /**
- * Members are an odd number, so an even one lacks somebody: people easily name only the safekeepers that still have the
- * timeline. Then it would count as complete, and fewer witnesses than necessary would do for a copy.
+ * Checks `spec.members`. A timeline has an odd number of members, so an even list lacks one: people easily name only
+ * the safekeepers that still have the timeline. The timeline would then count as complete, and a copy would be made
+ * with too few witnesses.
  */
 function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
   const members = plainMembers(declared);
@@ -44,8 +45,8 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 }
 
 /**
- * Evidence that declared members are out of date: another safekeeper takes part in the timeline, or may. A replica that was
- * merely left behind by a move has nothing that the members lack.
+ * Evidence that declared members are out of date: another safekeeper takes part in the timeline, or may. A replica that
+ * was merely left over from a move has nothing that the members lack.
  */
 function contradiction(
   declared: readonly SafekeeperId[],
@@ -72,7 +73,7 @@ function contradiction(
       remedy: 'CorrectMembers',
     };
   }
-  // One that is gone for good would be waited for for good.
+  // Do not wait for a safekeeper that is gone for good, because it will never respond.
   const isUnreachable = ({ id, answer }: Reading) =>
     cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer) && replacements?.has(id) !== true;
   const unread = [
@@ -113,14 +114,15 @@ function fromMemory(
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
   const members = plainMembers(lastWhole);
-  // One or two may have been the survivors of three, before the others were added to the cluster.
+  // If only one or two members were seen, they may have been the survivors of three, before the others were added to
+  // the cluster.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
     const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
-  // One that is gone for good never lists its timelines.
+  // Ignore a safekeeper that is gone for good, because it will never list its timelines.
   const unreachable = unlisted.filter((id) => !lastWhole.includes(id) && replacements?.has(id) !== true);
   if (cluster !== undefined && unreachable.length === 0) return { kind: 'Members', members };
   const who =
@@ -142,7 +144,8 @@ function fromCluster(
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
-      // A copy on its successor, made by hand or by `restore`, does not show that computes have stopped using it.
+      // A former member has left the cluster. Even if another safekeeper got a copy, by hand or from `restore`,
+      // computes may still use the former member.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
         const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;

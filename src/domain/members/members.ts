@@ -16,7 +16,10 @@ export interface MemberSources {
    * copied.
    */
   readonly lastKnown?: readonly SafekeeperId[];
-  /** They also count while a rescue replaces their replicas, and with them the configuration that has named them. */
+  /**
+   * Set while a rescue replaces the replicas, and with them the configuration that named the members. `lastKnown` then
+   * counts although replicas respond.
+   */
   readonly isReseeded?: boolean;
   /** The members when all of them last had the timeline. Empty if that was never seen. */
   readonly lastWhole?: readonly SafekeeperId[];
@@ -46,8 +49,8 @@ export interface Members {
   /** Sent with a pull; generation 0 when there is none. */
   readonly membership: Membership;
   /**
-   * New members of a joint configuration that still have the tombstone of an earlier exclusion: they have neither
-   * acknowledged nor voted since.
+   * New members of a joint configuration that still have the tombstone of an earlier exclusion. They have neither
+   * acknowledged WAL nor voted since.
    */
   readonly unseeded?: readonly SafekeeperId[];
   /** Members that were replaced. None of them may ever respond again, because old computes would still use it. */

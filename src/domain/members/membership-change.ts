@@ -32,8 +32,8 @@ export function missedMembership(
 }
 
 /**
- * Hollow replicas are left out. A compute without generations creates a lost replica again with generation 0, and its
- * safekeeper refuses to vote until it has the newest configuration. The empty replica must not get that vote.
+ * Members that have an older configuration than the newest. Hollow replicas are left out: a compute without generations
+ * creates a lost replica again with generation 0, and the newest configuration would let that empty replica vote.
  */
 export function outdatedMembers(
   observation: Observation,
@@ -52,10 +52,11 @@ export function outdatedMembers(
 }
 
 /**
- * The configuration to deliver now, because it has not reached its members within the grace period. One member that has it
- * is enough: the storage controller stores each configuration before it tells any safekeeper. When the others with a finished
- * one have lost their disks, no commit succeeds until it is delivered. The joint one of a change that was broken off must
- * reach all members before the storage controller continues. Only in the mode `Automatic`.
+ * The configuration that the operator should deliver now, because some members have not received it within the grace
+ * period. Only in the mode `Automatic`. One member that has it is enough, because the storage controller stores each
+ * configuration before it tells any safekeeper. There are two cases. If the other members with a finished configuration
+ * have lost their disks, no commit succeeds until it is delivered. And the joint configuration of an interrupted change
+ * must reach all members before the storage controller continues.
  */
 export function dueDelivery(
   input: PlanInput,
@@ -104,8 +105,8 @@ export function planPendingMembership(
 }
 
 /**
- * For a timeline whose members are all there, though a change of them has begun and not ended. Undefined without such a
- * change. It usually takes a second; after `unknownTimeout` it was broken off.
+ * The plan for a timeline that has all its replicas, but is in a joint configuration; otherwise undefined. A change of
+ * members usually takes a second, so after `unknownTimeout` it counts as interrupted.
  */
 export function planUnfinishedChange(input: PlanInput, members: Members): Plan | undefined {
   if (members.sets.length < 2) return undefined;
@@ -135,7 +136,7 @@ export function finishChange(target: readonly SafekeeperId[]): Advice {
   };
 }
 
-/** Says of new members without the timeline that it has not arrived, because they never lost it. */
+/** Marks new members that lack the timeline as awaited: it has not arrived there yet, so they have not lost it. */
 export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]): readonly Replica[] {
   const [current = [], added = []] = sets;
   return replicas.map((replica) =>

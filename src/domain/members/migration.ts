@@ -8,18 +8,20 @@ import type { Replacements } from './replacement.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * Migrations at once. With a dead member each takes the storage controller 8 to 15 s, most of it waiting. When many begin
- * together its database refuses some of them.
+ * The most migrations that run at once. With a dead member each takes the storage controller 8 to 15 s, most of it
+ * waiting. When many begin together, the controller's database refuses some of them.
  */
 export const MIGRATIONS_MAX = 8;
 
 /** A change of a timeline's safekeepers that the storage controller has to carry out. */
 export interface Migration {
-  /** `Abort` takes a change back that was begun for a replacement, as long as it is not committed. */
+  /**
+   * `Abort` undoes a change that was begun for a replacement. That works until the storage controller has committed it.
+   */
   readonly kind: 'Migrate' | 'Abort';
   /** The safekeeper that leaves the timeline. */
   readonly leaving: SafekeeperId;
-  /** The new members in the controller's own order: another order would be another change for it. */
+  /** The new members, in the storage controller's own order. It would take another order for a different change. */
   readonly target: readonly SafekeeperId[];
   /**
    * New members that may have lost the timeline since the change began. Only a recovery may fill them: the storage
@@ -27,8 +29,9 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that give the timeline up with this change. When one does not respond then, the storage controller
-   * deletes its replica later, and with that the timeline's WAL in remote storage, which the members need.
+   * Safekeepers that lose the timeline with this change. They should respond during it. Otherwise the storage
+   * controller deletes their replicas later, and with them the timeline's WAL in remote storage, which the members
+   * need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
   /** Those of them that do not respond now, and may return. */
@@ -38,7 +41,7 @@ export interface Migration {
 export interface MigrationInput {
   readonly members: Members | undefined;
   readonly replacements: Replacements;
-  /** Safekeepers whose replacement here has begun, as far as that was recorded. */
+  /** Safekeepers whose replacement in this timeline is known to have begun. */
   readonly begun: readonly SafekeeperId[];
   /** Whether the storage controller has confirmed the newest configuration. */
   readonly isConfirmed: boolean;
@@ -79,15 +82,16 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const successor = replacements.get(leaving);
     if (successor !== undefined && next.includes(successor)) {
       const empty = added.filter((id) => !input.isUntouched(id));
-      // The old members alone can go on, and be restored. After that it begins anew.
+      // Abort, so that the old members can go on alone and be restored. After that the migration begins again.
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
-    // If the storage controller has committed the change, and told no safekeeper yet, it finishes it instead.
+    // If the storage controller has committed the change but told no safekeeper yet, the abort finishes the change
+    // instead.
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
-  // Any of them may be the one that has not given the timeline up.
+  // Repeat the request. Any of the safekeepers in `moved` may still have its replica.
   if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
   for (const [leaving, successor] of replacements) {
     if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;
@@ -113,8 +117,9 @@ export function laggardsOf({ kind, target }: Migration, replicas: readonly Repli
 }
 
 /**
- * Those of `givenUpBy` that still have a replica though a finished change took the timeline from them. Empty while a
- * member lacks its own, or a majority the commits that such a safekeeper knows of.
+ * The safekeepers of `givenUpBy` that still have a replica, although a finished change has removed them from the
+ * timeline. Empty while those replicas may be needed: a member lacks its own, or no majority has the commits that they
+ * know of.
  */
 export function leftBehind(
   givenUpBy: readonly SafekeeperId[],

@@ -11,13 +11,16 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 // "No resurrection" in docs/internals/recovery.md: a storage controller, where there is one, decides whether a replica is
 // missing.
 
-/** The storage controller is asked last, because every request costs it a look into its database. */
+/**
+ * Plans a request to the storage controller. It comes after all other checks, because each request costs a database
+ * query.
+ */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
   if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;
   return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };
 }
 
-/** Why the storage controller's response about a lost replica forbids to restore it, if it does. */
+/** The plan if the storage controller's response forbids restoring the lost replica; otherwise undefined. */
 export function controllerObjection(
   input: PlanInput,
   members: Members,
@@ -82,7 +85,7 @@ function objectionByPlacement(
   placement: Placement,
 ): Plan | undefined {
   const seen = Math.max(0, ...replicas.map(({ status }) => status?.membership.generation ?? 0));
-  // Generation 1 is also what an imported timeline gets, whose safekeepers have no configuration.
+  // Ignore generation 1: the controller also gives it to imported timelines, whose safekeepers have no configuration.
   if (placement.generation > Math.max(seen, 1)) {
     const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of it yet (generation ${placement.generation} instead of ${seen}).`;
     return planPendingMembership(input, members, replicas, message, adviseCatchingUp(replicas, placement));
@@ -100,7 +103,10 @@ function objectionByPlacement(
   );
 }
 
-/** The storage controller does not repeat a change that it has finished, also when all disks that knew of it have gone back. */
+/**
+ * Advice for safekeepers that have an older configuration than the storage controller. The controller does not repeat a
+ * change that it has finished, even if all disks that knew of it were rolled back.
+ */
 function adviseCatchingUp(replicas: readonly Replica[], { generation, members, newMembers }: Placement): Advice {
   const holder = replicas.find((replica) => isWitness(replica) && members.includes(replica.id));
   if (newMembers !== undefined || holder === undefined) return finishChange(newMembers ?? members);

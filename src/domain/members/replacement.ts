@@ -7,7 +7,7 @@ import type { Answer, Observation } from '../observation.ts';
  */
 export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
 
-/** What tells the members of a timeline without a configuration; see `MemberSources`. */
+/** The evidence for the members of a timeline without a configuration; see `MemberSources`. */
 interface Sources {
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly cluster: readonly SafekeeperId[] | undefined;
@@ -28,8 +28,8 @@ export interface Replaced<Some extends Sources> {
 }
 
 /**
- * A problem for people when a safekeeper took the place of a replaced one, and `spec.replace` no longer says so. It stays a
- * member: a compute that knows it could otherwise commit without the members that another compute knows.
+ * Returns a message if a safekeeper took the place of a replaced one, and `spec.replace` no longer says so. That
+ * safekeeper has to stay a member. Otherwise two computes with different lists could both commit.
  */
 export function findTakenPlace(
   observation: Observation,
@@ -51,8 +51,8 @@ export function findTakenPlace(
 }
 
 /**
- * Puts the new safekeepers into the places of the replaced ones, in everything that tells the members. Returns a text
- * when that would leave the timeline with fewer members.
+ * Substitutes each replaced safekeeper by its successor, in all evidence for the members. Returns a message instead if
+ * that would leave the timeline with fewer members.
  */
 export function replaceMembers<Some extends Sources>(
   observation: Observation,
@@ -73,7 +73,7 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // The whole cluster is no member list, and all of them are in it.
+    // Skip the checks if `known` is the whole cluster: that is no list of members, and it contains every successor.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {
@@ -113,7 +113,7 @@ function hasStatus(id: SafekeeperId, observation: Observation): boolean {
   return observation.get(id)?.answer.kind === 'Status';
 }
 
-/** Peers remember each other for a while. */
+/** Removes replaced safekeepers from a replica's list of peers, because peers remember each other for a while. */
 function withoutPeers(answer: Answer, without: (ids: readonly SafekeeperId[]) => SafekeeperId[]): Answer {
   if (answer.kind !== 'Status' || answer.status.peers === undefined) return answer;
   return { ...answer, status: { ...answer.status, peers: without(answer.status.peers) } };

@@ -11,15 +11,20 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
 /** Everything that the operator ever does to a timeline. */
 export type Action =
-  /** Has safekeepers delete what a migration took from them, if the storage controller was broken off before it did. */
+  /**
+   * Makes safekeepers delete replicas that a migration has moved away, if the storage controller was interrupted before
+   * it did that.
+   */
   | { readonly kind: 'Exclude'; readonly from: readonly SafekeeperId[]; readonly membership: Membership }
   | { readonly kind: 'Migrate'; readonly migration: Migration }
   | { readonly kind: 'Deliver'; readonly missed: MissedMembership }
   | Extract<Plan, { kind: 'Inspect' | 'Fence' | 'Pull' }>;
 
-/** What `spec.replace` and `spec.drain` ask of a timeline with a configuration, and how far that has come. */
+/** What `spec.replace` and `spec.drain` ask of a timeline with a configuration, and the progress so far. */
 export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | 'isConfirmed'> {
-  /** Whether `spec.replace` says that a safekeeper is gone for good. One that is only drained has to be there. */
+  /**
+   * Whether `spec.replace` says that a safekeeper is gone for good. One that is only being drained must still respond.
+   */
   readonly isReplaced: (id: SafekeeperId) => boolean;
   /** Whether a safekeeper need not respond to give the timeline up. */
   readonly mayBeUnreachable: (id: SafekeeperId) => boolean;
@@ -59,7 +64,7 @@ export function vetoOf(
 ): Veto | undefined {
   if (isPaused) return 'Paused';
   if (kind === 'Inspect') return undefined;
-  // Nobody could approve these.
+  // These actions have no proposal that a person could approve, so the mode `Propose` forbids them.
   const isUnasked = kind === 'Deliver' || kind === 'Fence';
   if (mode === 'Disabled' || (mode === 'Propose' && isUnasked)) return 'RecoveryDisabled';
   if (isBraked && (kind === 'Pull' || kind === 'Fence')) return 'StormBrake';
@@ -76,7 +81,7 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // Of five members two may be gone for good. Neither must wait for the other.
+  // Of five members two may be gone for good. The replacement of one must not wait until the other is back.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(
@@ -95,8 +100,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
 }
 
 /**
- * Whether too few members of a joint configuration have the timeline for any recovery, though enough of the old ones have
- * it, and waiting does not help.
+ * Whether a joint configuration has too few witnesses for any recovery, although the old members alone have enough, and
+ * waiting has not helped.
  */
 function isStuck({ observation, memory, policy, nowMs }: PlanInput, { members, replicas }: Planned): boolean {
   const witnesses = witnessesOf(replicas);

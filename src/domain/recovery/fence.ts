@@ -5,15 +5,17 @@ import { areMajority } from '../membership.ts';
 import type { ProcessStart, ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term } from '../term.ts';
 
-// "The fence" in docs/internals/recovery.md: a proposer counts the acknowledgements of a lost replica until it is elected
-// again. Raising the witnesses' terms forces that election.
+// "The fence" in docs/internals/recovery.md: a compute's walproposer counts the acknowledgements of a lost replica
+// until it is elected again. Raising the witnesses' terms forces that election.
 
 /** A term that witnesses are raised to, and the losses that it covers. */
 export interface Fence {
   readonly term: Term;
   /** Wall time. */
   readonly decidedAtMs: number;
-  /** Members that did not have the timeline when the fence was decided, with the process that said so. */
+  /**
+   * Members that lacked the timeline when the fence was decided, each with the start of the process that reported it.
+   */
   readonly lost: ReadonlyMap<SafekeeperId, ProcessStart>;
 }
 
@@ -24,18 +26,20 @@ interface Answered {
 }
 
 /**
- * Safekeepers forget deletions after 24 hours. Within half of that "not found" still means that the timeline was lost.
+ * How long a fence can be reused. Safekeepers forget deletions after 24 hours, so within half of that "not found" still
+ * means that the timeline was lost.
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
- * An interrupted compute returns after about a second. Before that, a timeline without a connection need not be idle.
+ * A fenced walproposer reconnects after about a second. Until then, a timeline without a connection is not necessarily
+ * idle.
  */
 const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
 
 /**
- * Whether a remembered fence still covers everything that the member may have acknowledged or voted for. It does while
- * the process of that time still does not have the timeline, because nobody can have restored it meanwhile.
+ * Whether an earlier fence still covers everything that the member may have acknowledged or voted for. It does while
+ * the same safekeeper process still lacks the timeline, because nobody can have restored the replica in between.
  */
 export function servesFence(
   { lost, decidedAtMs }: Fence,
@@ -50,16 +54,17 @@ export function servesFence(
 
 /**
  * Whether a connected compute has not begun to write in its own term. Postgres panics when terms are raised between the
- * vote and the new leader's first record.
+ * vote and the new leader's first WAL record.
  */
 export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
   return replicas.some(isConnected) && !leadersOf(replicas).some(({ status }) => status.lastLogTerm === status.term);
 }
 
 /**
- * Whether a copy may begin. A snapshot breaks when the donor's term changes, so it waits for the compute's election,
- * which is no matter of safety. A compute that has no majority without the copy is elected only after it. `sinceMs`
- * is the time since the witnesses were raised; `interrupts` says whether that has restarted a compute.
+ * Whether a copy may begin after the fence. A snapshot breaks when the donor's term changes, so the copy waits for the
+ * compute's election. Safety does not depend on that. There is no wait for a compute that needs the new replica for its
+ * majority. `sinceMs` is the time since the witnesses' terms were raised; `interrupts` says whether that has restarted
+ * a walproposer.
  */
 export function isSettled(
   replicas: readonly Answered[],
@@ -83,10 +88,10 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
   return best.map(({ replica }) => replica).filter(({ status }) => status.compute === 'Streaming');
 }
 
-/** Far more than clocks differ by, and than repeated fences add. */
+/** How far a term may be ahead of the clock. It is far more than clocks differ by, and than repeated fences add. */
 const AHEAD_MS_MAX = 10 * 60_000;
 
-/** Whether a term is from a clock that was ahead of ours. Later fences are then no longer in the order of time. */
+/** Whether a term was derived from a clock that was ahead of ours. Later fences are then no longer ordered by time. */
 export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
   return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);
 }

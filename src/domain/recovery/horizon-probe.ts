@@ -7,19 +7,19 @@ import type { ReplicaStatus } from '../observation.ts';
 // - A message of the leader of the replica's term. It changes only the value in memory (handle_append_request in safekeeper.rs).
 // So only that leader can cause a horizon that is back in memory, and still lowered in the control file.
 
-/** Records end at multiples of this, so the remainder of a horizon can mark it. */
+/** WAL records end at multiples of 8, so a horizon with another remainder can carry a mark: probed, or void. */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
 const VOID_REMAINDER = 2n;
 
 type Horizon = Pick<ReplicaStatus, 'peerHorizonLsn' | 'walSegmentSize'>;
 
-/** Whether nothing has undone the last probe. */
+/** Whether the horizon is still lowered by the last probe. */
 export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn'>): boolean {
   return peerHorizonLsn % 2n === 1n;
 }
 
-/** WAL begins behind the header of the second segment, so every horizon that a compute has set can be lowered. */
+/** WAL begins after the header of the second segment, so every horizon that a compute has set can be lowered. */
 export function canBeProbed({ peerHorizonLsn, walSegmentSize }: Horizon): boolean {
   return peerHorizonLsn > BigInt(walSegmentSize) + PROBE_OFFSET;
 }
@@ -28,7 +28,10 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
   return lsn(peerHorizonLsn - BigInt(walSegmentSize) - PROBE_OFFSET);
 }
 
-/** Marks the horizon of a history that was given up. Broker and computes would undo a lower value, but spread a higher one. */
+/**
+ * Marks the horizon of a history that was given up as void, by raising it a few bytes. It cannot be lowered: the broker
+ * and computes would undo a lower value, but they spread a higher one.
+ */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
 }
@@ -38,14 +41,15 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * The horizon that a reported one stands for. A dead compute leaves a probe in place, and the horizon must still expose an old
- * disk then. The result is one byte short, which keeps the mark.
+ * The real horizon for a reported one, which may be lowered by a probe or marked as void. If the compute is dead,
+ * nothing undoes the probe, and the horizon must still expose an old disk. For a probed horizon the result is one byte
+ * too low, so that `isProbed` still holds.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;
   if (isVoided(reported)) return INVALID_LSN;
   const original = peerHorizonLsn + BigInt(walSegmentSize) + PROBE_OFFSET;
-  // A timeline's creator may choose any start, which is also its first horizon.
+  // A timeline's first horizon is its start LSN. That can have any remainder, so it must not be mistaken for a probe.
   const isLowered = original % ALIGNMENT === 0n && original <= flushLsn && peerHorizonLsn !== timelineStartLsn;
   return isLowered ? lsn(original - 1n) : peerHorizonLsn;
 }

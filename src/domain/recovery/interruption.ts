@@ -12,12 +12,15 @@ import type { Replica, Witness } from '../replicas/replica-state.ts';
 const ELECTION_RECHECK_MS = 1_000;
 /** Approximate speed of a copy between safekeepers: 24 segments of 16 MiB take four seconds. */
 const COPIED_BYTES_PER_SECOND = 100 * 1024 * 1024;
-/** Commits pause for at most the time of the copy. Up to this the recovery does not wait for a lagging witness. */
+/**
+ * A fence pauses commits for the time of the copy at most. If that is no longer than this, the recovery does not wait
+ * for a lagging witness.
+ */
 const PAUSE_SECONDS_MAX = 5;
 /** A lag that a compute makes up for in a fraction of a second. */
 const LAG_BYTES_MAX = 16n * 1024n * 1024n;
 
-/** Why terms must not be raised now; undefined when they may. */
+/** The wait that is needed before terms are raised; undefined if they may be raised now. */
 export function interruption(
   input: PlanInput,
   members: Members,
@@ -27,7 +30,7 @@ export function interruption(
   const witnesses = witnessesOf(replicas);
   const count = interruptedComputes(chooseFence(input, replicas, lost.id), witnesses);
   if (count === 0) return undefined;
-  // Waiting for a better moment spares commits nothing then.
+  // Commits are waiting already, so there is no point in waiting for a better moment.
   if (input.policy.fencing !== 'Never' && commitsWait(members, replicas, input.memory.committedBefore))
     return election(input, witnesses);
   return idleness(input, lost) ?? election(input, witnesses) ?? laggard(input, witnesses, lost);
@@ -52,7 +55,10 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
   }
 }
 
-/** Postgres panics when terms are raised between the vote and the new leader's first record. */
+/**
+ * Waits for a running election. Postgres panics when terms are raised between the vote and the new leader's first WAL
+ * record.
+ */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
   if (nowMs - (memory.electionSinceMs ?? nowMs) >= policy.unknownTimeoutMs) return undefined;
@@ -60,8 +66,8 @@ function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witn
 }
 
 /**
- * Behind the fence a commit needs two level replicas: either a witness that lags, or the copy. When the copy takes
- * long, the lagging witness catches up first, while commits continue.
+ * Lets a lagging witness catch up before a long copy, while commits still go on. Once the fence is raised, a commit
+ * needs two up-to-date replicas, so commits would pause until that witness or the copy is ready.
  */
 function laggard(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
   const donor = chooseDonor(witnesses, input.donorTurn);

@@ -13,7 +13,7 @@ import type { RecoveryPolicy } from './recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 import { type Advice, ANYWHERE, describeAdvice } from '../advice.ts';
 
-/** Decisions of a person in annotations: ids of the proposals. */
+/** The ids of proposals that a person has approved or forced by annotation. */
 export interface Decisions {
   readonly approved: string | undefined;
   readonly forced: string | undefined;
@@ -32,7 +32,7 @@ export interface PlanInput {
   readonly evidence: Evidence;
   readonly memory: RecoveryMemory;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
-  /** The record of the timeline's history; undefined when no replica was ever read. */
+  /** The stored history of the timeline; undefined if no replica was ever read. */
   readonly baseline: Baseline | undefined;
   /** The furthest commit that any replica is known to have had. It may be lost by now. */
   readonly committedLsn: Lsn;
@@ -42,7 +42,10 @@ export interface PlanInput {
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;
   readonly failed: FailedAttempts | undefined;
-  /** Sealed members whose restart is not worth waiting for, as when `restore` cannot test the compute. */
+  /**
+   * Members with a seal whose restart would not help, for example because `restore` cannot check that the compute is
+   * alive.
+   */
   readonly futileRestarts?: readonly SafekeeperId[];
   /** The last fence, if it is remembered. */
   readonly fence: Fence | undefined;
@@ -65,7 +68,7 @@ export interface PlanInput {
   readonly wallTimeMs: number;
 }
 
-/** The part of the input that is remembered or decided by people, where there is nothing of that. */
+/** The input for a caller that remembers nothing, and has no decisions by people. */
 export const NO_HISTORY = {
   recorded: new Map<SafekeeperId, RecordedReplica>(),
   baseline: undefined,
@@ -110,10 +113,10 @@ export type WaitReason = Extract<
   | 'Rescuing'
 >;
 
-/** How a replica that neither votes nor gets WAL takes part again. */
+/** What a recreated replica needs in order to vote and receive WAL again. */
 export interface Admission {
   readonly membership: Membership;
-  /** It must not vote below this term, so it is raised before it gets the configuration. */
+  /** The replica must not vote below this term, so its term is raised before it gets the configuration. */
   readonly term: Term;
 }
 
@@ -121,9 +124,15 @@ export interface Admission {
 export interface Refill {
   readonly recipient: SafekeeperId;
   readonly fence: Fence;
-  /** All members with a status, the recipient included, because it must not vote again in an old term. */
+  /**
+   * The members whose terms are raised: all with a status. That includes the recipient, which must not vote again in an
+   * old term.
+   */
   readonly raised: readonly SafekeeperId[];
-  /** Set once all others are behind the fence, and the recipient lacks its configuration. */
+  /**
+   * Set if the recipient lacks the configuration, once all other members have WAL of a leader that was elected after
+   * the fence.
+   */
   readonly admits: Admission | undefined;
   readonly message: string;
 }
@@ -135,7 +144,10 @@ export interface SealRepair {
   readonly acceptedLoss: string | undefined;
 }
 
-/** Lowers a replica's `peer_horizon_lsn` to this, and waits for a message of its compute; see horizon-probe.ts. */
+/**
+ * A test whether a compute is alive: it lowers a replica's `peer_horizon_lsn` to `horizonLsn`, and waits for the
+ * compute to raise it again. See horizon-probe.ts.
+ */
 export interface Probe {
   readonly id: SafekeeperId;
   readonly horizonLsn: Lsn;
@@ -145,7 +157,10 @@ export interface Probe {
 /** What a person can do about a plan that waits or is blocked. */
 interface Advised {
   readonly advice?: Advice | undefined;
-  /** Set if the advice is to restart this safekeeper. For a pod that needs the gate's consent. */
+  /**
+   * Set if the advice is to restart this safekeeper. For a pod, the advice is given only if
+   * protection/disruptions/gate.ts allows it.
+   */
   readonly restart?: { readonly id: SafekeeperId; readonly needsRestore: boolean };
 }
 
@@ -153,7 +168,9 @@ interface Advised {
 export type Plan =
   | {
       readonly kind: 'Settled';
-      /** Set while the members are being changed, or a replica is behind, which must not take long. */
+      /**
+       * When to check again. Set while the members are being changed or a replica lags, neither of which may take long.
+       */
       readonly untilMs?: number;
     }
   | (Advised & {
@@ -166,7 +183,7 @@ export type Plan =
         | undefined;
       readonly untilMs: number;
       readonly repair?: SealRepair;
-      /** To be done before the next read. */
+      /** Probes to run before the next read. */
       readonly probes?: readonly Probe[];
       readonly message: string;
     })
@@ -185,8 +202,8 @@ export type Plan =
   | { readonly kind: 'Propose'; readonly proposal: Proposal; readonly message: string }
   | { readonly kind: 'Pull'; readonly intent: RecoveryIntent; readonly approvedBy: string | undefined }
   /**
-   * Raise the members to the fence without a copy, or give the replica its configuration behind the fence. The compute then
-   * refills it itself.
+   * Raises the members' terms without a copy, or, once that is done, gives the replica its configuration. The compute
+   * then refills the replica.
    */
   | { readonly kind: 'Fence'; readonly refill: Refill }
   | (Advised & {
@@ -215,7 +232,7 @@ export function blocked(
   return { kind: 'Blocked', reason, message, proposal: undefined, remedy, advice };
 }
 
-/** The message with its advice, where no object is known. */
+/** The message with its advice, for callers that know no Kubernetes object. */
 export function describePlan(
   { message, advice }: Extract<Plan, { kind: 'Wait' | 'Blocked' }>,
   timeline?: TenantTimelineId,

@@ -28,7 +28,8 @@ export function makeProposal(
     `donor=${donor}`,
     `generation=${generation}`,
     `members=${members.sets.map((set) => set.join(',')).join('|')}`,
-    // A person who stops a safekeeper that gives no usable response has not to decide again.
+    // `Unknown` counts as `Unreachable`, so that the id stays valid when a person stops a safekeeper that gives no
+    // usable response.
     `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
   ].join(' ');
   return {
@@ -45,12 +46,15 @@ export function makeProposal(
 
 const SURVIVOR = 'survivor-';
 
-/** The decision of a rescue, which stands for every forced copy while that member is a witness. */
+/**
+ * The decision that a rescue passes in place of a proposal's id. It allows every forced copy while the survivor `id` is
+ * a witness.
+ */
 export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;
 }
 
-/** Whether the value is that of a rescue, with which no person can force a donor. */
+/** Whether the value was made by {@link survivorDecision}. Only a rescue may use it, not a person's `force-donor`. */
 export function isSurvivorDecision(value: string | undefined): boolean {
   return value?.startsWith(SURVIVOR) === true;
 }

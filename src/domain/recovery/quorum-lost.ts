@@ -14,7 +14,7 @@ import type { Advice } from '../advice.ts';
 const COPY_FIRST =
   " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
 
-/** What not to do, and the one command. */
+/** The advice for a lost quorum: what to keep running, and the command `rescue`. */
 export function adviseRescue(note?: string): Advice {
   const text = 'Keep computes and pageservers running. Bring a lost disk back, or go on from what is left';
   return { text, action: { kind: 'Rescue' }, note };
@@ -45,8 +45,8 @@ export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): st
 }
 
 /**
- * Why there is nothing to copy, or nowhere to copy it to, and the way out. Only a safekeeper without the timeline gets a copy,
- * so an unusable replica has to be moved away first.
+ * The plan for a lost quorum when there is no donor, or no recipient. Only a safekeeper without the timeline can get a
+ * copy, so an unusable replica has to be moved away first.
  */
 export function planWithoutDonor(
   input: Pick<PlanInput, 'observation' | 'evidence' | 'baseline' | 'ingested'>,
@@ -62,7 +62,7 @@ export function planWithoutDonor(
     );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
-  // What would count if only their recorded positions were not higher.
+  // The replicas that would be witnesses if the operator had not seen them at later positions before.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
     const isReplaced = baseline?.replacedBytes !== undefined;
@@ -108,13 +108,16 @@ export function planWithoutDonor(
   );
 }
 
-/** WAL that the donor lacks, but that safekeepers had uploaded. */
+/** A sentence about WAL that safekeepers had uploaded, but that the donor lacks; empty if there is none. */
 export function describeUploaded(replicas: readonly Replica[], { planned }: RecoveryIntent): string {
   const uploaded = replicas.reduce((far, { status }) => maxLsn(far, status?.backupLsn ?? INVALID_LSN), INVALID_LSN);
   return uploaded > planned.flushLsn ? ` There was WAL up to ${formatLsn(uploaded)} in remote storage.` : '';
 }
 
-/** A fence does not reach unreachable safekeepers, and only a person can know that they are stopped. */
+/**
+ * Asks the person to stop unreachable safekeepers. A fence does not reach them, and only a person can know that they
+ * are stopped.
+ */
 export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
   if (unreachable.length === 0) return '';
   const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];

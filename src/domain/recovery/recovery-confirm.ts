@@ -10,7 +10,7 @@ import { type Baseline, withoutOldHorizons } from '../history/record.ts';
 import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-/** The final read: every member, read behind the fence, and the recipient last. */
+/** The final read before a copy: every member is read again once the fence is raised, and the recipient last. */
 export interface Recheck {
   readonly reads: Observation;
   /** The recipient's process, read after its response. */
@@ -37,8 +37,8 @@ export type Confirmation =
   | { readonly kind: 'Discarded'; readonly message: string };
 
 /**
- * Decides whether a plan is still valid behind its fence, and chooses the donor. The donor depends only on what was
- * read behind the fence.
+ * Decides whether a plan is still valid once its fence is raised, and chooses the donor. Only what was read after the
+ * fence counts for that choice.
  */
 // oxlint-disable-next-line complexity
 export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirmation {
@@ -58,7 +58,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // A replica that is hollow only by the record gets no configuration either, so its generation stays behind.
+  // A replica that is known to be hollow only from earlier reads gets no configuration either, so its generation stays
+  // lower.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -77,9 +78,10 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // A replica that a compute refills may look whole here, because what was committed before the plan is not known any more.
+  // Count only the planned witnesses. A replica that a compute is refilling may look intact here, because the commit
+  // position from before the plan is no longer known.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
-  // After a lost quorum there may be no member left that an old leader could use.
+  // Without the witness bound, every member that responds must be fenced, so that an old leader can use none of them.
   const enough =
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
@@ -104,7 +106,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 
 /**
  * Checks that the restored replica holds what was promised. `donorNow` is the donor's current status, because a new
- * proposer may have truncated both meanwhile. Returns what is wrong, or undefined.
+ * leader may have truncated both meanwhile. Returns what is wrong, or undefined.
  */
 export function verifyReplica(
   confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,

@@ -19,20 +19,23 @@ export interface RecoveryIntent {
   readonly recipient: SafekeeperId;
   readonly donor: SafekeeperId;
   readonly members: Members;
-  /** A new fence, or a remembered one that still covers the recipient. The replica gets at least its term. */
+  /** A new fence, or a remembered one that still covers the recipient. The new replica gets at least its term. */
   readonly fence: Fence;
-  /** Whether the plan no longer waits for an election that lasted too long. */
+  /** Set if an election is running, but has lasted so long that the plan no longer waits for it. */
   readonly duringElection: boolean;
-  /** The members to raise: all that returned a status, whether or not they are witnesses. */
+  /** The members whose terms are raised: all that returned a status, whether or not they are witnesses. */
   readonly raised: readonly SafekeeperId[];
   /** They must still be witnesses at the pull. */
   readonly witnesses: readonly SafekeeperId[];
-  /** End of the planned donor's log. The donor itself is chosen again behind the fence. */
+  /** End of the planned donor's log. The donor itself is chosen again once the fence is raised. */
   readonly planned: LogEnd;
   readonly snapshotSizeBytes: number;
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
-  /** The fence is a term that all witnesses have, so it raises nobody and must not be remembered. */
+  /**
+   * Set for a copy without a fence. `fence` then holds a term that all witnesses have already, so it changes nothing,
+   * and must not be reused.
+   */
   readonly isUnfenced?: true;
 }
 
@@ -105,8 +108,8 @@ function ifAny(witnesses: Witness[], fits: (witness: Witness) => boolean): Witne
 }
 
 /**
- * A member without a horizon sends only its control file, whatever WAL it has. A safekeeper accepts that as a whole
- * replica, and would report WAL that it does not have.
+ * Whether a snapshot from this replica would contain its WAL. With a horizon of 0 it sends only its control file. The
+ * recipient would accept that as a complete replica, and report WAL that it does not have.
  */
 export function sendsWal({ horizonLsn, flushLsn, timelineStartLsn }: ReplicaStatus): boolean {
   return horizonLsn !== INVALID_LSN || flushLsn <= timelineStartLsn;
@@ -125,15 +128,15 @@ export function isUnwritten({
   return termHistory.length <= 1 && flushLsn === timelineStartLsn && flushLsn !== INVALID_LSN;
 }
 
-/** Among equals it is the turn of one of them. */
+/** Picks one of the equally good donors by `turn`; see {@link donorTurn}. */
 export function chooseDonor(witnesses: readonly Witness[], turn: number): Witness | undefined {
   const donors = possibleDonors(witnesses);
   return donors[turn % donors.length];
 }
 
 /**
- * Spreads the timelines of a lost disk over equal donors, and passes the turn on after a failed attempt. For safety
- * equal donors make no difference: their logs are the same.
+ * A number by which the timelines of a lost disk are spread over equally good donors. It changes after each failed
+ * attempt, so that another donor is tried. The choice does not affect safety, because their logs are the same.
  */
 export function donorTurn({ timelineId }: TenantTimelineId, failedAttempts: number): number {
   return Array.from(timelineId).reduce((sum, digit) => sum + Number.parseInt(digit, 16), failedAttempts);

@@ -6,7 +6,8 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
 
 /**
- * A restarting safekeeper may need this long to respond again, and the clocks of two operators may differ by as much.
+ * The shortest grace period. A restarting safekeeper may need this long to respond again, and the clocks of two
+ * operators may differ by as much.
  */
 export const GRACE_PERIOD_MIN_MS = 15_000;
 
@@ -14,15 +15,18 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms since when its WAL has ended there. */
   readonly unmovedSinceMs: number;
-  /** Since when it has known a compute, in its present term; undefined while it knows none. */
+  /** Since when the replica has known a compute in its current term; undefined while it knows none. */
   readonly metSinceMs: number | undefined;
   /** Since when a probe has been waiting for the compute's next message; undefined without one. */
   readonly probedSinceMs: number | undefined;
-  /** Probes in a row that have not heard the compute. */
+  /** The number of consecutive probes that the compute has not answered. */
   readonly failedProbes: number;
-  /** When probes have heard the compute, since the replica's term or commit_lsn last changed. */
+  /** When the compute first and last answered a probe, since the replica's term or commit_lsn last changed. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
-  /** Like the first, but since when others have also committed more than a segment beyond it; undefined when they have not. */
+  /**
+   * Since when its WAL has not grown while others have committed more than a segment past it; undefined if they have
+   * not.
+   */
   readonly stuckSinceMs: number | undefined;
 }
 
@@ -65,7 +69,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // A member that was back for a while may have acknowledged commits since the compute was heard.
+  // If any member's response has changed, earlier probes no longer count: that member may have acknowledged commits
+  // since.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {
@@ -76,7 +81,10 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
   };
 }
 
-/** The memory with another start of a safekeeper's current response, where more is known than these reads show. */
+/**
+ * Sets the time since which a safekeeper has given its current response. It is for callers that know more than these
+ * reads show.
+ */
 export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
   const entry = memory.since.get(id);
   return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
@@ -147,7 +155,9 @@ function lostGround(before: LogPosition, now: LogPosition): boolean {
   return now.term < before.term || compareLogEnds(now, before) < 0;
 }
 
-/** A response that is not understood equals none, and a new generation is a new response. */
+/**
+ * Responses with the same key count as unchanged. An unusable response equals none, and a new generation is a change.
+ */
 function answerKey(answer: Answer): string {
   if (answer.kind === 'Status') return `Status of generation ${answer.status.membership.generation}`;
   return answer.kind === 'Unknown' ? 'Unreachable' : answer.kind;

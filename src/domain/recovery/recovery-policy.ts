@@ -17,14 +17,17 @@ export interface RecoveryPolicy {
 
 /** Failed attempts after which a recovery is reported as stalled. It still continues. */
 export const ATTEMPTS_BEFORE_STALLED = 5;
-/** By the recipient's state: a stopped safekeeper serves none of its timelines while it waits. */
+/**
+ * Retry delays by the recipient's state. They are shorter for a stopped safekeeper, which serves no timeline while it
+ * waits.
+ */
 const BACKOFF = {
   Running: { firstMs: 5_000, maxMs: 5 * 60_000 },
   Stopped: { firstMs: 1_000, maxMs: 30_000 },
 };
 const REPLAN_MS = 500;
 const PLANS_DISCARDED_MAX = 20;
-/** While commits wait, a retry does no harm that is worse than waiting. */
+/** While commits wait, retry delays shrink to this share, because early retries cannot do more harm than waiting. */
 const URGENT_BACKOFF_SHARE = 0.01;
 
 /** Wait after this number of failed copies. It doubles each time. */
@@ -33,12 +36,15 @@ export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BAC
   return Math.min(firstMs * 2 ** Math.max(0, failedAttempts - 1), maxMs);
 }
 
-/** Wait after the final read has discarded this number of plans for a stopped safekeeper. Undefined: give up. */
+/**
+ * The delay before a stopped safekeeper plans again, after the final read has discarded this many plans. Undefined
+ * means to give up.
+ */
 export function replanDelayMs(discardedCount: number): number | undefined {
   return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;
 }
 
-/** What is left of a wait before a retry while commits wait: 50 ms of 5 s, 3 s of 5 min. */
+/** The shortened retry delay while commits wait: 50 ms instead of 5 s, 3 s instead of 5 min. */
 export function urgentDelayMs(delayMs: number): number {
   return delayMs * URGENT_BACKOFF_SHARE;
 }

@@ -10,7 +10,7 @@ import { ATTEMPTS_BEFORE_STALLED, retryDelayMs, urgentDelayMs } from './recovery
 import { mayServe, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { maxTerm } from '../term.ts';
 
-// Rules between a loss and the pull. Each returns what prevents the pull, or undefined.
+// The checks that must pass before a lost replica is pulled. Each returns what prevents the pull, or undefined.
 
 /** Time until the next read when only a response is missing. */
 export const RECHECK_MS = 5_000;
@@ -75,8 +75,8 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * The successor of a replaced safekeeper gets its copy only when that one has been unreachable for `unknownTimeout`: a restart
- * must not look like an end.
+ * Delays the copy to a successor until the replaced safekeeper has been unreachable for `unknownTimeout`. Otherwise a
+ * mere restart could be mistaken for its end.
  */
 export function silence(input: PlanInput, { former = [] }: Members, lost: Replica): Plan | undefined {
   const { memory, observation, nowMs, policy, sources } = input;
@@ -96,9 +96,10 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a replica whose log once went back counts again: the rest of a grace period, if it is what a recovery
- * would make of it. Enough others have their own history, and its log and its votes are as advanced as theirs. A safekeeper
- * that lost its disk and was refilled by `restore` looks like this when the operator did not see the loss.
+ * Time in ms until a replica whose log once went back counts as a witness again; Infinity if it does not qualify. It
+ * qualifies if it is as good as a new copy: there are enough other witnesses, and its log and its term are as advanced
+ * as theirs. It then has to stay so for the grace period. This is the state of a safekeeper that `restore` has refilled
+ * while the operator did not see the loss.
  */
 export function probationMs(
   input: PlanInput,
@@ -126,7 +127,10 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
   return input.brake === undefined ? undefined : blocked('StormBrake', input.brake);
 }
 
-/** A fence covers one process of the lost member, and a pull needs space. Both are quick to read, so they come first. */
+/**
+ * Plans to read the recipient's process start, which the fence needs, and its free space. Both are quick to read, so
+ * they come first.
+ */
 export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const { processes, spaces } = input.evidence;
   if (processes.has(lost.id) && spaces.has(lost.id)) return undefined;
@@ -135,7 +139,10 @@ export function inspectRecipient(input: PlanInput, replicas: readonly Replica[],
   return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), space: lost.id };
 }
 
-/** Every witness must show its WAL on its disk: each may be the most advanced one behind the fence. */
+/**
+ * Every witness must show that its WAL is on its disk, because any of them may be the most advanced once the fence is
+ * raised.
+ */
 export function inspectDisks(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const disks = witnessesOf(replicas).flatMap(({ id }) => (input.evidence.disks.has(id) ? [] : [id]));
   return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
@@ -159,7 +166,7 @@ export function spaceFor({ capacityBytes, usedBytes }: MeasuredSpace, sizeBytes:
   return { free: capacityBytes - usedBytes, needed: sizeBytes + capacityBytes * DISK_RESERVE_FRACTION };
 }
 
-/** No donor is left that would send WAL. */
+/** Waits if every possible donor would send a snapshot without WAL. */
 export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   const donor = chooseDonor(witnesses, input.donorTurn);
   if (donor === undefined || sendsWal(donor.status)) return undefined;

@@ -69,7 +69,7 @@ export function stormBrake(input: StormInput): string | undefined {
   return `${worst.timelines} ${worst.timelines === 1 ? 'timeline' : 'timelines'} lost replicas on ${worst.safekeepers} safekeepers at once, so no recovery is started. ${advice}`;
 }
 
-/** For a brake that lost replicas have set. */
+/** The advice when the brake is on because of lost replicas, and not because of unreachable safekeepers. */
 export const RELEASE_BRAKE = {
   text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
   action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },

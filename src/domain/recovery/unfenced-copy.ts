@@ -6,17 +6,16 @@ import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
-// "A compute's survivor" in docs/internals/recovery.md. Only a stopped safekeeper makes this copy, for itself.
-//
-// A safekeeper lists a compute whose machine has died as streaming for ten minutes, so that proves nothing. A living one sends
-// a message every second, which a probe can hear.
+// "A compute's survivor" in docs/internals/recovery.md. Only a stopped safekeeper makes this copy, for itself, and only
+// if the compute is alive. A listed connection does not prove that: a safekeeper lists a compute whose machine has died
+// as streaming for ten more minutes. But a living compute sends a message every second, which a probe can detect.
 
 /** A safekeeper flushes once a second, so committed WAL that still arrives moves its commit_lsn within this time. */
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
-/** A probe holds up other timelines, so it waits longer only after something has undone an earlier one. */
+/** The first probe has a short timeout, because it holds up other timelines. Probes after a failed one wait longer. */
 const FIRST_PROBE_MS = 1_200;
-/** The broker can undo probes for ever. */
+/** Probes are limited, because the storage broker could undo every one of them. */
 const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
@@ -34,7 +33,7 @@ export function planUnfencedCopy(
   const survivors = witnessesOf(replicas);
   const unproven = survivors.filter((each) => !isLevelWithCompute(input, each));
   if (unproven.some((each) => isComputeSilent(input, each))) return undefined;
-  // Two copies of the survivor would be a majority without it.
+  // The lower id copies first. Two simultaneous copies of the survivor would form a majority without the survivor.
   const first = [...observation.values()].find(
     ({ id, answer }) =>
       id < own.id && members.all.includes(id) && answer.kind === 'NotFound' && answer.isRestoring === true,
@@ -57,7 +56,10 @@ export function planUnfencedCopy(
   };
 }
 
-/** A compute sends its WAL before a heartbeat, and every commit that the survivor lacked would have moved its commit_lsn. */
+/**
+ * Whether the survivor has all of the compute's commits: probes were answered for `LEVEL_MS` while its commit_lsn stood
+ * still. A compute sends its WAL before a heartbeat, so any missing commit would have moved commit_lsn.
+ */
 function isLevelWithCompute({ memory }: PlanInput, { id }: Witness): boolean {
   const heard = memory.positions.get(id)?.heard;
   return heard !== undefined && heard.lastMs - heard.firstMs >= LEVEL_MS;
@@ -78,7 +80,10 @@ function dueProbe({ memory, nowMs }: PlanInput, { id, status }: Witness): Probe 
   };
 }
 
-/** Whether the quorum is lost, and all replicas that are left list the compute that wrote them. It may be dead all the same. */
+/**
+ * Whether the quorum is lost, and every remaining replica lists the compute that wrote it as streaming. That compute
+ * may still be dead.
+ */
 export function hasStreamingSurvivor(members: Members, replicas: readonly Replica[]): boolean {
   return (
     isQuorumLost(members, replicas) &&

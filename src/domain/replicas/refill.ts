@@ -10,12 +10,16 @@ import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
 import { beginsEarlier, forkBetween, historyOf } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// A compute that uses no generations creates a lost replica again. In a timeline without them it also refills it, and until
-// then the replica votes without its history. When the compute still counts an old acknowledgement of the replica, it never
-// refills it; a fence ends that. In a timeline with generations the new replica has none, so it neither votes nor gets WAL.
-// Behind a fence its vote does no harm, and it gets the timeline's configuration.
+// Refills of hollow replicas by a compute. A compute that uses no generations creates a lost replica again, empty. If
+// the timeline has no generations, the compute also refills the replica, which meanwhile votes without its history. But
+// if the compute still counts an old acknowledgement of that replica, it sends nothing until a fence makes it forget
+// that. If the timeline has generations, the new replica has none, so it neither votes nor gets WAL. Once a fence is
+// raised its vote does no harm, and the operator sends it the timeline's configuration.
 
-/** A hollow replica stays hollow until it has everything that was committed at the read before, because it can vote. */
+/**
+ * Keeps a replica hollow until it has everything that was committed at the previous read. Until then its vote could
+ * lose commits.
+ */
 export function stillHollow(input: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   const reported = witnessesOf(replicas).reduce((far, { status }) => maxLsn(far, status.commitLsn), INVALID_LSN);
   const { committedBefore } = input.memory;
@@ -29,7 +33,10 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
   });
 }
 
-/** Unknown members have no record of their history. If all of them went back, passing their old positions shows nothing. */
+/**
+ * Keeps replicas hollow while all witnesses were hollow before. A timeline with unknown members has no baseline, and if
+ * all its replicas went back, passing their old positions proves nothing.
+ */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
   const message = 'it has lost WAL, and no intact replica confirms that it has got that WAL back';
@@ -65,19 +72,21 @@ export function planRefill(
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
-  // A remembered fence may have reached nobody: its recovery gave way to an election, or the operator lost its network.
+  // Check the terms, because a remembered fence may have reached nobody: its recovery yielded to an election, or the
+  // operator lost its network.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && areBehind(fence, witnesses)) {
-      // Others may have voted in any term up to theirs while they still lacked commits.
+      // The replica gets the highest term of all members, because it must not vote in a term in which they may still
+      // have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
     // One fence for each start of the process: if it does not help, another one would not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // A hollow replica that may vote for the next leader needs all committed WAL on every other voter. One that is barred must
-  // not wait for that: on a busy timeline a later read nearly always shows a later commit.
+  // If the hollow replica can vote, fence only when every witness has all committed WAL, so that no election loses any.
+  // If it cannot vote, do not wait for that: on a busy timeline a later read nearly always shows a later commit.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
@@ -85,8 +94,9 @@ export function planRefill(
 }
 
 /**
- * Hollow replicas that can lose no commit while one witness is away: every majority has another witness, which has the same log and
- * wins the election. A connected compute could still count their old acknowledgements.
+ * Hollow replicas whose vote cannot lose a commit while one witness is away: every majority has another witness, which
+ * has the same log and wins the election. Undefined while a compute is connected, which could still count their old
+ * acknowledgements.
  */
 export function findOutvoted(members: Members | undefined, replicas: readonly Replica[]): Replica['id'][] | undefined {
   const hollow = replicas.filter(({ state }) => state === 'Hollow');
@@ -108,20 +118,23 @@ function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): bool
   });
 }
 
-/** Whether all other members are witnesses, and can elect a leader by themselves, in a configuration that is not being changed. */
+/**
+ * Whether the hollow replica is the only bad one: all other members are witnesses that can elect a leader by
+ * themselves, and no change of members is under way.
+ */
 function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
   return sets.length === 1 && replicas.length > 2 && replicas.filter((replica) => !isWitness(replica)).length === 1;
 }
 
 /**
- * Whether every other member has the log of a leader that was elected behind the fence, and so everything that the lost
- * replica ever acknowledged. What is committed later is on all of them, too, while the hollow replica acknowledges nothing.
+ * Whether every other member has the log of a leader that was elected after the fence, and so everything that the lost
+ * replica ever acknowledged. Later commits reach all of them too, because the hollow replica acknowledges nothing.
  */
 function areBehind(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);
 }
 
-/** Time since its WAL has ended there, or since it got another configuration. */
+/** Time since the replica's WAL last grew or its configuration last changed. */
 function unchangedForMs({ memory, observation, nowMs }: PlanInput, { id }: Replica): number {
   return Math.min(unmovedForMs(memory, id, nowMs), sameAnswerForMs(memory, observation, id, nowMs));
 }

@@ -20,11 +20,12 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
     : undefined;
 }
 
-/** The member that its next `restore` should replace, whether or not it could now. */
+/** The member whose replica `restore` should replace at its next start, whether or not that would succeed now. */
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
-  // `restore` needs no grace period, and only the disk shows whether a pull can work.
+  // After a crash, restart without waiting: `restore` needs no grace period, and only it can see whether an unloaded
+  // replica blocks a pull.
   if (plan.kind === 'Wait' && plan.reason === 'GracePeriod')
     return replicas.find(({ mayBeUnloaded }) => mayBeUnloaded === true)?.id;
   if (plan.kind !== 'Blocked') return undefined;
@@ -35,7 +36,10 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   );
 }
 
-/** Whether the repair raises a fence under a connected compute. A stuck replica needs no copy, and a compute's survivor no fence. */
+/**
+ * Whether the repair raises a fence while a compute is connected. A stuck replica needs no copy, and a copy from a
+ * compute's survivor needs no fence.
+ */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;
   if (!('reason' in plan) || ['Rescuing', 'ReplicaStuck'].includes(plan.reason)) return false;

@@ -17,7 +17,10 @@ export type ReplicaStateKind =
 export interface Replica {
   readonly id: SafekeeperId;
   readonly state: ReplicaStateKind;
-  /** Its status in every state, because the term of a hollow or damaged replica still counts. */
+  /**
+   * The replica's status, if it returned one. It is kept for hollow and damaged replicas too, because their terms still
+   * count.
+   */
   readonly status: ReplicaStatus | undefined;
   /** Why it is not Present, for people; empty when it is. */
   readonly message: string;
@@ -27,10 +30,10 @@ export interface Replica {
   readonly isAwaited?: boolean;
 }
 
-/** Reads of a busy timeline are milliseconds apart. */
+/** How far the replicas of a busy timeline may seem to differ only because they are read milliseconds apart. */
 export const READ_SKEW_BYTES = 1024n * 1024n;
 
-/** A replica with its own history. */
+/** A reachable member whose replica is intact. */
 export type Witness = Replica & { readonly state: 'Present'; readonly status: ReplicaStatus };
 
 export function isWitness(replica: Replica): replica is Witness {
@@ -38,8 +41,8 @@ export function isWitness(replica: Replica): replica is Witness {
 }
 
 /**
- * Judges every member by its own response, its peers' responses and its recorded state. A member that was not read is
- * Unknown.
+ * Judges every member by its own response, its peers' responses and its state at earlier reads. A member that was not
+ * read is Unknown.
  */
 export function judgeReplicas(
   members: readonly SafekeeperId[],
@@ -81,7 +84,8 @@ function judge(
       const { status } = answer;
       const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
       const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
-      // A compute or the broker has told the replica itself how far it had come. Its peers forget that in a restart.
+      // Compare the replica with its own horizon too: a compute or the broker has told it how far it had come, and its
+      // peers forget that when they restart.
       const hollow = hollowness(status, [...peers, status]) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
@@ -125,7 +129,7 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
   });
 }
 
-/** The timeline was created again, without WAL that others know it had. */
+/** Says why the replica is hollow if it lacks WAL that others know it had; otherwise undefined. */
 function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): string | undefined {
   const horizon = peers.find((peer) => peer.peerHorizonLsn > status.flushLsn);
   if (horizon !== undefined) {
@@ -138,9 +142,9 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
 }
 
 /**
- * An older disk was put back, or the replica was lost and created again. A compute that has been elected several times gives
- * the new replica its current term and the start of its log, so neither of them shows that. But no leader takes back what
- * was committed.
+ * Says how the replica went back since an earlier read, if it did: an older disk was put back, or it was lost and
+ * created again. The commit position is compared first, because no leader undoes a commit. Term and log start may show
+ * nothing: a compute that has been elected several times gives a new replica its current term and the start of its log.
  */
 function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
   if (before === undefined) return undefined;

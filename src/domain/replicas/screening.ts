@@ -4,8 +4,9 @@ import type { Generation } from '../membership.ts';
 import type { Term } from '../term.ts';
 import type { Positions } from './timeline-facts.ts';
 
-// A safekeeper sums all its replicas up for much less than their statuses cost. A summary lacks the term history, and its
-// parts are read at different moments. So it only chooses timelines whose statuses are read early, and decides nothing.
+// A replica in a safekeeper's summary of all its timelines, which costs far less than reading each status. A summary
+// lacks the term history, and its parts are read at different moments. So it only selects the timelines whose statuses
+// are read early, and decides nothing.
 
 export interface ReplicaSummary {
   readonly generation: Generation;
@@ -14,7 +15,10 @@ export interface ReplicaSummary {
   readonly flushLsn: Lsn;
 }
 
-/** `Advanced`: it has only taken more WAL from the same leader. */
+/**
+ * Compares a summary with the last known position. `Advanced` means that the replica has only taken more WAL from the
+ * same leader.
+ */
 export function compareSummary(
   { baseline, replicas }: Positions,
   id: SafekeeperId,
@@ -28,7 +32,10 @@ export function compareSummary(
   return flushLsn === known.flushLsn ? 'Same' : 'Advanced';
 }
 
-/** Whether a member is more than a segment behind another one, so that it may be stuck. Those not `advanced` are where they were. */
+/**
+ * Whether a member is more than a segment behind another one, so that it may be stuck. Members that are not in
+ * `advanced` count with their last known position.
+ */
 export function hasStraggler(
   { replicas }: Positions,
   advanced: ReadonlyMap<SafekeeperId, Lsn>,

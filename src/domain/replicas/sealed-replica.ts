@@ -8,11 +8,15 @@ import type { Replica } from './replica-state.ts';
 
 // A sealed replica is lost, and no pull can take its place: `restore` replaces it when its safekeeper restarts.
 
-/** Undefined unless the replica is sealed. Call it when `restore` would get its copy; `acceptedLoss` is a proposal's id. */
+/**
+ * The plan for a sealed replica; undefined for any other. Call it only when `restore` would be able to copy.
+ * `acceptedLoss` is a proposal's id.
+ */
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // Only a restore with a roster learns of an accepted loss. Elsewhere a person lifts the seal, and only a pull shows that.
+  // Only a `restore` with a roster learns of an accepted loss. Without one a person has to lift the seal, and only
+  // trying a pull shows whether that was done.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
@@ -34,8 +38,10 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Pods that could not reach each other have both sealed their replicas. The restart of one lets commits go on, if its `restore`
- * finds the compute alive. One that has left a probe unanswered is not asked again, and a person's decision needs no compute.
+ * Plans the restart of a sealed member while a compute streams to the only survivor. This happens when two pods could
+ * not reach each other, and both sealed their replicas. The restart lets commits go on, if `restore` finds the compute
+ * alive. There is no such plan if the compute has left a probe unanswered, or if a person has accepted a loss, which
+ * needs no compute.
  */
 export function planSealedBesideSurvivor(
   input: PlanInput,
@@ -48,13 +54,13 @@ export function planSealedBesideSurvivor(
   return untried.flatMap((each) => planSealed(input, each) ?? [])[0];
 }
 
-/** For a timeline that no member has. */
+/** A sentence for a timeline that no member has; empty unless it is sealed. */
 export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
   const isSealed = sealsOf(input).size > 0;
   return isSealed ? ' It is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';
 }
 
-/** For the proposal of a forced copy. */
+/** A sentence for the proposal of a forced copy; empty unless a person has to lift a seal first. */
 export function describeLifting(input: Pick<PlanInput, 'observation'>, recipient: SafekeeperId): string {
   return sealsOf(input).get(recipient) === 'Unmanaged'
     ? ` First stop its computes and lift the seal on safekeeper ${recipient} (docs/guides/restore.md#seals).`

@@ -35,14 +35,15 @@ export function planStuck(
   // Without a compute nobody brings a lagging replica up to date.
   if (!replicas.some(({ status }) => status.compute === 'Streaming')) return undefined;
   const stuck = replicas.flatMap(({ id, status }) => {
-    // A compute that still has the old list of safekeepers does not know a successor.
+    // After a replacement, a replica without a compute is not stuck: the compute may still have the old list, without
+    // the successor.
     if (former.length > 0 && status.compute === 'None') return [];
     const sinceMs = memory.positions.get(id)?.stuckSinceMs;
     return sinceMs === undefined ? [] : [{ id, sinceMs, compute: status.compute }];
   });
   const [first] = stuck.sort((a, b) => a.sinceMs - b.sinceMs);
   if (first === undefined) return undefined;
-  // A safekeeper that was away gets its WAL within seconds of its return.
+  // Wait before reporting it: a safekeeper that was away gets its WAL within seconds of its return.
   const untilMs = first.sinceMs + policy.unknownTimeoutMs;
   if (nowMs < untilMs) return { kind: 'Settled', untilMs };
   const note =

@@ -42,7 +42,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
     const plan = { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, flags) };
     if (hasWitnessBound(members, witnessesOf(replicas))) return plan;
-    // `restore` would get no copy, and commits may need this replica.
+    // Do not advise a repair: `restore` has too few witnesses for a copy, and commits may need this replica.
     return {
       ...plan,
       advice: { text: `Keep safekeeper ${damaged.id} running. Its repair needs the members that are away` },
@@ -52,8 +52,8 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
 }
 
 /**
- * For a replica that has been installed for longer than that can take: its safekeeper lost the request for the copy in the
- * middle, and does not load the timeline before it is restarted.
+ * The plan for a replica that has been "being created" for the whole grace period. The request for the copy was cut off
+ * during the installation, and the safekeeper does not load the timeline until it is restarted.
  */
 export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const { observation, memory, nowMs } = input;
@@ -76,7 +76,10 @@ function repairOf({ id }: Replica, flags: string, note?: string) {
   return { advice: { text, note }, restart: { id, needsRestore: true } };
 }
 
-/** Empty when the replica has the timeline's configuration, because then it is an old one that was put back. */
+/**
+ * How to keep computes from creating empty replicas. Empty if the replica has the timeline's configuration, because
+ * then it is an old one that was put back.
+ */
 function describePrevention(hollow: Replica, members: Members): string {
   if (members.membership.generation === 0) {
     return 'Use membership generations, so that computes cannot create timelines.';

@@ -8,16 +8,18 @@ import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../h
 import type { Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
-// What the operator's record says of the replicas of a stopped safekeeper ("One history" in docs/internals/histories.md).
+// What the operator's baseline says of the replicas of a stopped safekeeper
+// ("One history" in docs/internals/histories.md).
 
-/** Why the replica must not vote, if the record shows that. No peer has to respond for it, or can speak for the replica. */
+/** Why the replica must not vote, if the baseline shows that. Peers are not asked, and cannot overrule it. */
 export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {
-  // A roster may be older than a rescue, or than a compute that has begun the timeline again. The pageserver follows these.
+  // Ignore a baseline that is older than the replica's start. A rescue or a compute has begun the timeline again since
+  // the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
-  // In its place the operator sees the conflict. It votes like a replica that lags.
+  // Leave the replica in place, so that the operator sees the conflict. Its vote is like that of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
-  // What a member had of a history that was replaced says nothing about the new one.
+  // After one history has replaced another, the member's old commit position says nothing about the new one.
   const hasLost =
     baseline.replacedBytes === undefined &&
     own.flushLsn < commitLsn &&
@@ -31,8 +33,8 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 }
 
 /**
- * Whether a replica that was sealed as outdated is the most that is left after an accepted loss: it has more of the history than
- * the seed and than every peer, and no peer has gone on without it.
+ * Whether a replica that was sealed as outdated is the best one left after an accepted loss: it has more of the history
+ * than the seed and every peer, and no peer has gone on without it.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;

@@ -5,12 +5,12 @@ import type { Observation } from '../observation.ts';
 // What a stopped safekeeper may conclude about a timeline from its peers alone.
 
 /**
- * Whether a timeline that is reported as deleted is only a leftover, which the safekeeper does not owe ("Deleted timelines"
- * in docs/guides/restore.md). The storage controller or the operator says so, or a peer does and only a minority still has
- * it. That a peer merely lacks it says nothing: it may have been down when the timeline was created.
- *
- * Never while a compute uses the timeline, because it would create an empty replica here that can vote. Nor beside a replica
- * of a timeline that `isWanted` by the operator's last word: a rescue that has begun since then leaves the same tombstones.
+ * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore
+ * ("Deleted timelines" in docs/guides/restore.md). It is if the storage controller or the operator reports the
+ * deletion, or if a peer does and only a minority still has the timeline. A peer that merely lacks it proves nothing:
+ * it may have been down when the timeline was created. There are two exceptions. A compute that still uses the timeline
+ * would create an empty replica here, which can vote. And if the operator last said that the timeline `isWanted` and a
+ * peer has a replica, the tombstones may be from a rescue that has begun since.
  */
 export function isLeftover(
   observation: Observation,
@@ -23,7 +23,7 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // The broker knows a holder that was not named as a peer.
+  // The broker knows of another safekeeper with this timeline, which is not among the peers that were asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;

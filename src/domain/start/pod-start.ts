@@ -1,4 +1,4 @@
-// "Starts in pods" in docs/internals/starts.md: who a pod's safekeeper is, and whether its roster can be trusted.
+// "Starts in pods" in docs/internals/starts.md: which id a pod's safekeeper has, and whether its roster can be trusted.
 
 /** The parts of a roster that say whose it is. */
 export interface RosterAddress {
@@ -17,7 +17,7 @@ export interface ProbedPeer {
 }
 
 export interface PodStart {
-  /** Undefined when the pod has none of its own. */
+  /** Undefined if the pod has no roster that was written for it. */
   readonly roster:
     | (RosterAddress & { readonly replaced: readonly number[]; readonly isNew: boolean; readonly isComplete: boolean })
     | undefined;
@@ -34,9 +34,12 @@ export type PodStartPlan =
   | { readonly kind: 'Restore' }
   | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
 
-/** Pods that start together on old disks, under a new SafekeeperCluster, need this long to respond. */
+/**
+ * How long a pod of a new SafekeeperCluster waits for its peers. They may be starting on old disks, and need this long
+ * to respond.
+ */
 const NEW_CLUSTER_GRACE_MS = 5_000;
-/** A pod waits no longer for the operator, which may be down, if its disk is in use or its peers have DNS names. */
+/** How long a pod waits for a roster if its disk is in use or its peers have DNS names. The operator may be down. */
 export const ROSTER_TIMEOUT_MS = 5_000;
 
 /** What a pod does first. An id is never guessed. */
@@ -71,12 +74,18 @@ export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: Pod
   return { kind: 'Start', why: 'every known member runs elsewhere, so this safekeeper is new' };
 }
 
-/** A backup tool copies pods with their annotations. The peers in such a roster are the safekeepers of the original. */
+/**
+ * Whether the roster was written for another pod. Backup tools copy pods with their annotations, and the peers in such
+ * a roster are the safekeepers of the original.
+ */
 export function isForeign(roster: RosterAddress, own: RosterAddress): boolean {
   return differ(roster.namespace, own.namespace) || differ(roster.pod, own.pod);
 }
 
-/** After a reboot the addresses in a roster may belong to other pods, even to safekeepers of another cluster. */
+/**
+ * Whether the pod's address has changed since the roster was written. After a reboot its addresses may belong to other
+ * pods, even to safekeepers of another cluster.
+ */
 export function isOutdated(roster: RosterAddress, podIp: string | undefined): boolean {
   return differ(roster.podIp, podIp);
 }

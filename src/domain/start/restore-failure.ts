@@ -1,4 +1,4 @@
-/** Why `restore` has left timelines incomplete. Of several reasons the one that matters most. */
+/** Why `restore` has left timelines incomplete. If there are several reasons, this is the most important one. */
 export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
@@ -12,7 +12,10 @@ export interface RestoreFailure {
 /** A rescue has asked for the WAL in remote storage, which could not be read. */
 export const REMOTE_WAL_UNREADABLE = 'RemoteWalUnreadable';
 
-/** They lie in the program or its settings. Peers that are away, a full disk or a broken copy may be different next time. */
+/**
+ * Reasons that a retry does not remove, because their cause is the program or its settings. Unreachable peers, a full
+ * disk or a broken copy may be different next time.
+ */
 const LASTING: ReadonlySet<string> = new Set([
   'PostgresVersionUnknown',
   'ControlFileInvalid',
@@ -28,7 +31,10 @@ export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
   return LASTING.has(reason);
 }
 
-/** Whether all of these timelines, as `tenant/timeline`, can be among those that have failed. */
+/**
+ * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines, of which the failure lists only the
+ * first.
+ */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));
   return names.length > 0 && unnamed.length <= count - timelines.length;

@@ -12,13 +12,13 @@ export type OwnState =
   | 'Unfit'
   /** It knows its votes and how far its log goes, but older WAL is damaged, or somebody wants it replaced. */
   | 'Doubted'
-  /** Nothing is known against it, but it could not be read, or compared with its peers. */
+  /** No fault is known, but it could not be read, or not be compared with its peers. */
   | 'Unjudged';
 
-/** A timeline that the safekeeper owes, and that is not complete on its disk. */
+/** A timeline that this safekeeper should have, and that is not complete on its disk. */
 export interface Debt {
   readonly own: OwnState;
-  /** Undefined when nobody has said. */
+  /** Whether the timeline has a membership generation; undefined if no source has said. */
   readonly hasGeneration: boolean | undefined;
   /** Reason of the last failed attempt; undefined before the first. */
   readonly refusal: string | undefined;
@@ -41,23 +41,25 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // Its vote loses no commit, so it is not given up for good. And it may be the best replica there is: all may share
-    // the damage, and all may be asked to repair at once.
+    // The vote of such a replica loses no commit, so it is sealed only if it will soon be replaced. It may even be the
+    // best replica: all may share the damage, or all may be asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     return isManaged && canBeReplaced && refusal !== 'WalDamaged';
   }
-  // The order gives up what nobody has, so that a compute can begin again at the pageserver's position.
+  // A start by order gives up a timeline that nobody has, so that a compute can begin again at the pageserver's
+  // position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // What a compute creates lacks the generation, and has a vote only beside others of its kind. The operator can pull a
-  // missing replica, but needs a restart for a sealed one. Members that are unknown or away may have lost it too.
+  // A missing timeline with generations is sealed only if other members may have lost it too. A replica that a compute
+  // creates lacks the generation, and can vote only together with another such replica. And the operator can pull a
+  // missing replica, but needs a restart for a sealed one.
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
 
 /**
- * Whether the start waits for the timeline where nothing would lift its seal. `holderCount` peers have listed timelines,
- * and `isWatched` says that an operator names this one.
+ * Whether the start should wait for this timeline, in a setup where nothing would lift its seal later. `holderCount`
+ * peers have listed timelines, and `isWatched` says that an operator names this one.
  */
 export function isWorthWaiting(
   { own, hasGeneration, refusal, others }: Debt,
@@ -67,7 +69,8 @@ export function isWorthWaiting(
   // The operator pulls it while the safekeeper runs.
   if (own === 'Missing' && hasGeneration === true) return false;
   const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
-  // A rescue needs running safekeepers. And members that lack it but have kept their disks have most likely deleted it.
+  // Do not wait if the quorum is lost. A rescue needs running safekeepers, and members that kept their disks but lack
+  // the timeline have most likely deleted it.
   return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
@@ -84,7 +87,7 @@ export function yieldsToPeer(observation: Observation, ownId: SafekeeperId): boo
 
 /** What the peers of a safekeeper have said about their timelines. */
 export interface Hearsay {
-  /** Peers that have listed at least one timeline, and all others. */
+  /** `holderCount`: peers that have listed at least one timeline. `otherCount`: all other peers. */
   readonly holderCount: number;
   readonly otherCount: number;
   /** Every peer that has a disk, or the complete list from elsewhere, was read. */
@@ -98,7 +101,7 @@ export interface Hearsay {
  * has three members, so while only one peer is unreachable or empty, another member lists it.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // All disks are empty. That is more often a wrong volume than three lost ones.
+  // No peer has a timeline. If the operator expects some, that is more often a wrong volume than three lost ones.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }
@@ -112,7 +115,7 @@ export interface Refilled {
   readonly stopped: string | undefined;
   /** Complete timelines on the disk. */
   readonly onDisk: number;
-  /** Timelines that are {@link isWorthWaiting}. */
+  /** The number of timelines for which {@link isWorthWaiting} holds. */
   readonly keepingFromStart: number;
 }
 
@@ -120,13 +123,14 @@ export interface Refilled {
 export const INTERRUPTED = 'Interrupted';
 
 /**
- * Whether the safekeeper starts after an incomplete refill, with its debts sealed. A disk that was in use always starts.
- * Unless it `prefersSeals`, it goes on trying: a peer that is late would otherwise cost a replica until a person comes.
+ * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A disk that was in use
+ * always starts. Otherwise `restore` keeps trying, unless it `prefersSeals`: a peer that is merely late would cost a
+ * replica until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
   if (onPartial === 'fail' || stopped === INTERRUPTED || stopped === 'SafekeeperIdConflict') return false;
-  // After a power cut safekeepers with timelines may all wait for each other.
+  // Start with the timelines that are there. After a power cut, all safekeepers might otherwise wait for each other.
   if (onPartial === 'continue' && onDisk > 0) return true;
   return !mayLackMore && stopped === undefined && (prefersSeals || keepingFromStart === 0);
 }
