@@ -14,7 +14,10 @@ import { memoized } from './state/shared.ts';
 
 // What the metrics show.
 
-/** The timelines of all tables, and objects that show none of them. Equal ones are one object. */
+/**
+ * Yields the timelines of all clusters, and then objects that belong to none of those timelines. Timelines in the same
+ * state share one result object.
+ */
 export function* observeTimelines(
   registry: ClusterRegistry,
   objects: Iterable<SafekeeperTimeline>,

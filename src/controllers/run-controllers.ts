@@ -46,7 +46,7 @@ export interface RunControllersOptions {
   readonly isLeading: () => boolean;
   /** The leader-election Lease, if enabled. */
   readonly lease?: OperatorLease | undefined;
-  /** Undefined when this operator serves none. */
+  /** Undefined if this operator serves no webhook. */
   readonly webhook?: WebhookEndpoint | undefined;
   /** Called when both caches are filled. */
   readonly onSynced?: () => void;
@@ -56,9 +56,9 @@ const CLUSTER_WORKERS = 4;
 const TIMELINE_WORKERS = 32;
 const CLUSTER_RECONCILE_TIMEOUT_MS = 120_000;
 const TIMELINE_RECONCILE_TIMEOUT_MS = 180_000;
-/** Running reconciles end at once, because the next leader must not wait for this process. */
+/** Running reconciles are cancelled at once, because the next leader must not wait for this process. */
 const DRAIN_TIMEOUT_MS = 0;
-/** Everything is reconciled soon after the API server is back, however long it was away. */
+/** Caps the backoff, so that everything is reconciled soon after the API server is back, however long it was away. */
 const RETRY_DELAY_MAX_MS = 30_000;
 
 /**
@@ -201,7 +201,7 @@ export async function runControllers(
     protectionController.enqueue(key, 'user');
     if (change !== 'Other') clusterController.enqueue(key, 'user');
     if (change !== 'Ended') return;
-    // A scan may wait for a safekeeper that is gone.
+    // Update the status without waiting for the scan, which may hang on the safekeeper that is gone.
     summary.prioritize(key);
     summaryController.enqueue(key, 'user');
   };
@@ -214,7 +214,7 @@ export async function runControllers(
   const timelineController: Controller = new Controller({
     name: 'timeline',
     runtime,
-    // Otherwise a cluster that is not listed yet would look like a missing one.
+    // Wait for the cache of clusters. Otherwise a cluster that is not listed yet would look like a missing one.
     sources: [watches(timelines, TIMELINE_INDEXES.timeline, { when: needsReconcile }), onlySynced(clusters)],
     reconcile: reportingErrors(timelineReconciler.reconcile, {
       controller: 'timeline',

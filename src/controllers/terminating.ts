@@ -9,7 +9,10 @@ export type Terminating =
   /** `afterMs`: when to look again. */
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
-/** Judges an object whose deletion has begun; undefined for any other. Its last status must not go on claiming safety. */
+/**
+ * Judges an object whose deletion has begun; undefined for any other. If a finalizer holds it, its status must stop
+ * claiming that all is safe.
+ */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,
   clock: Pick<Clock, 'wallTimeMs'>,

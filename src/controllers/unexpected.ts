@@ -10,7 +10,7 @@ export function isUnexpected(error: unknown): boolean {
   return !(error instanceof Failure);
 }
 
-/** `stops` completes "…, so". */
+/** The message for an error. `stops` says what does not happen because of it, and follows "…, so". */
 export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
     return `The operator has had an error for a minute, so ${stops}: ${describeError(error)}. It tries again by itself.`;
@@ -27,7 +27,7 @@ export interface UnexpectedOptions {
 }
 
 const REPORT_TIMEOUT_MS = 10_000;
-/** A status that was not updated for this long must not look current. */
+/** Failures that last this long are reported, so that an old status does not look current. */
 const FAILING_MAX_MS = 60_000;
 
 /** Wraps a reconcile, so that unexpected errors, timeouts and lasting failures are reported in the status. */
@@ -50,7 +50,7 @@ export function reportingErrors(
       const isStale = !signal.aborted && nowMs - sinceMs >= FAILING_MAX_MS;
       if (!isFault && !isStale) throw error;
       if (isFault) metrics.unexpectedErrors.inc({ controller });
-      // The reconcile may have ended because of its own signal, so this has another one.
+      // The report has its own deadline, because the reconcile's signal may be what has ended it.
       using deadline = startDeadline(REPORT_TIMEOUT_MS, 'the report of an unexpected error', NEVER_ABORTED);
       await report(key, error, deadline.signal).catch(() => undefined);
       throw error;

@@ -12,16 +12,19 @@ import type { Inventory } from '../access/inventory/inventory.ts';
 
 export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 
-/** The table, summed up. */
+/** Totals over all timelines of a cluster. */
 export interface Census {
   readonly counts: TimelineCounts;
-  /** Those of degraded timelines, each once. */
+  /** The distinct assessments of degraded timelines. */
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
-  /** Those of them that wait for a person's decision, and timelines that are being rescued. */
+  /**
+   * `undecidedCount`: timelines without a quorum that wait for a person's decision. `rescuingCount`: timelines that are
+   * being rescued.
+   */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
-  /** Whether `rescue` would begin a plan. It finds those in objects. */
+  /** Whether the command `rescue` could begin any plan. It sees only timelines that have an object. */
   readonly isAnyRescuable: boolean;
   /** Timelines that were given up. They are in no other count. */
   readonly retiredCount: number;
@@ -33,16 +36,20 @@ export interface Census {
   readonly missing: SafekeeperClusterStatus['missing'];
   /** A timeline whose term is ahead of the clock, as `tenant/timeline`. */
   readonly aheadOfClock: string | undefined;
-  /** Those of `maintenance`, but for successors, which computes learn of later. */
+  /**
+   * Like `maintenance.detached`, but without timelines that have a replaced member, because computes learn of a
+   * successor only later.
+   */
   readonly detached: readonly SafekeeperId[];
 }
 
 const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying', 'Rescuing']);
 
 /**
- * Timelines without a replica to spare hold maintenance back: they would stop, and one more lost disk could lose commits. So
- * do running migrations: the storage controller deletes the replica of a safekeeper that was away when it had to give it up,
- * and with that WAL in remote storage.
+ * Counts the timelines, and decides whether a safekeeper may stop. Timelines without a replica to spare block
+ * maintenance: their commits would stop, and one more lost disk could lose commits. Running migrations block it too: if
+ * a safekeeper is away when it should give up a timeline, the storage controller deletes its replica later, and with it
+ * WAL in remote storage.
  */
 // oxlint-disable-next-line complexity
 export function takeCensus(
@@ -88,7 +95,7 @@ export function takeCensus(
   const detached = sortedIds(holding.flatMap(({ verdict }) => verdict?.detached ?? []));
   const { unnamedCount } = table;
   const outsideCount = unnamedCount + table.unseenCount;
-  // Without any response nothing is known.
+  // If no safekeeper responds, nothing is known, and none may stop.
   const isUnknown = outsideCount > 0 || !ids.some(isUp);
   const allowed = holding.length === 0 && !isUnknown;
   const isNeeded = (id: SafekeeperId) => isUnknown || isMoving || holding.some((record) => dependsOn(record, id, isUp));

@@ -7,12 +7,12 @@ import { liftSeals } from '../access/discovery/lift-seals.ts';
 import { formatLifted } from '../access/discovery/lifted-seals.ts';
 import { REASONS } from '../../domain/conditions/reasons.ts';
 
-/** So many fit a message. */
+/** How many timelines and pods fit into a message. */
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**
- * Seals of timelines that the operator does not know, as after a wipe whose loss was forgotten. No restart lifts them: a
- * SafekeeperCluster that was created again has forgotten a real loss just as well.
+ * Seals of timelines that the operator does not know, for example after all disks were wiped and the SafekeeperCluster
+ * was created again. No restart lifts them, because the loss may just as well be real.
  */
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
@@ -30,7 +30,7 @@ export function findForgottenSeals({
   const all = podSearch?.pods ?? [];
   const forgotten = new Set(all.flatMap(sealsLeftIn));
   if (forgotten.size === 0 || timelines.unnamedCount > 0) return undefined;
-  // One that is away may list them.
+  // An unreachable safekeeper may have these timelines, so they do not count as unknown yet.
   if ([...presence.views.values()].some(({ id, state }) => state.kind === 'Unreachable' && !spec.replace.has(id)))
     return undefined;
   const known = [...timelines.values()];
@@ -69,7 +69,7 @@ function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {
   return sealed?.timelines.filter((id) => lifted?.timelineIds.includes(id) !== true) ?? [];
 }
 
-/** Without `only`, every seal of the pod. */
+/** The command that lifts the pod's seals of the timelines in `only`, or all its seals, and annotates the pod. */
 function liftAndAnnotate(pod: SafekeeperPod, only: readonly string[] | undefined): Action | undefined {
   const { name, sealed, lifted } = pod;
   const own = sealsLeftIn(pod).filter((id) => only?.includes(id) ?? true);

@@ -10,7 +10,10 @@ export interface HealingFacts {
   readonly refillRemaining: number | undefined;
 }
 
-/** Times are whole seconds, and the first copies end together. */
+/**
+ * No rate is estimated before this time has passed, because timestamps are whole seconds and the first copies end
+ * together.
+ */
 const MEASURED_MS_MIN = 2_000;
 
 /** The progress of copies, carried on from the last status. Undefined while none is running or queued. */
@@ -25,7 +28,7 @@ export function healingOf(
   if (remaining === undefined) return last;
   if (remaining === 0) return undefined;
   if (last === undefined) return { by, startedAt: formatTimestamp(wallTimeMs), restored: 0, remaining };
-  // The end of a refill that stands still must become overdue.
+  // Keep the old estimate while a refill makes no progress, so that it shows as overdue.
   if (by === 'Restore' && remaining === last.remaining) return last;
   const healed = by === 'Restore' ? last.remaining - remaining : healedBetween(before.timelines ?? counts, counts);
   return withPace(
@@ -34,7 +37,10 @@ export function healingOf(
   );
 }
 
-/** A deleted timeline only lowers the first count, and a new one only raises the second. */
+/**
+ * How many timelines were healed between two counts. It takes the smaller change, because a deletion also lowers
+ * `degraded`, and a new timeline also raises `redundant`.
+ */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);
 }

@@ -4,7 +4,10 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 
 type Entry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 
-/** Names pod and node of the safekeepers that are at no pod's address. That is when people need them most. */
+/**
+ * Adds the last known pod and node to unreachable safekeepers that have no pod's address now. That is when people need
+ * them most.
+ */
 export function withLastPlaces(
   entries: readonly Entry[],
   before: readonly Entry[],
@@ -15,9 +18,9 @@ export function withLastPlaces(
     if (entry.pod !== undefined || entry.reachable) return entry;
     const last = before.find(({ id }) => id === entry.id);
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
-    // Commands take the name of a pod for its safekeeper, so it belongs to one entry.
+    // Only one entry may name a pod, because commands look a safekeeper up by its pod's name.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
-    // A `restore` without a roster does not tell its id.
+    // Match by pod name, because a `restore` without a roster does not report its id.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);
     return {
       ...entry,

@@ -15,12 +15,13 @@ export function censusOf({ key, timelines, migrations, presence, schedule }: Clu
   );
 }
 
-/** The safekeepers that the operator may restart now, with what for. */
+/** The safekeepers that the operator may restart now, each with the timelines that need it and the cause. */
 export function repairsOf(
   cluster: ClusterRuntime,
   crashing: readonly SafekeeperId[] = [],
 ): ReturnType<typeof findRepairs> {
-  // A safekeeper that is away when it has to give up a timeline later deletes WAL in remote storage.
+  // No restart during a migration: if a safekeeper is away when it should give up a timeline, its replica is deleted
+  // later, and with it WAL in remote storage.
   if (cluster.migrations?.isBusy === true) return new Map();
   const isAutomatic = cluster.spec.recovery.mode === 'Automatic';
   const records = [...cluster.timelines.values()];
@@ -29,14 +30,14 @@ export function repairsOf(
   return isAutomatic ? repairs : new Map([...repairs].filter(([, { cause }]) => cause === 'Rescuing'));
 }
 
-/** Those that the operator may restart for a repair. If there are none, those that a person may. */
+/** The safekeepers that the operator may restart for a repair. If there are none, those that a person may restart. */
 function repairableIds(cluster: ClusterRuntime): number[] {
   const own = repairsOf(cluster);
   if (own.size > 0 || cluster.migrations?.isBusy === true) return [...own.keys()];
   return [...findRepairs([...cluster.timelines.values()], isUpIn(cluster.presence), [], false, true).keys()];
 }
 
-/** The parts of the status that say which safekeeper may go, and which process of which pod that is about. */
+/** The parts of the status that say which safekeeper may stop, and which run of which pod was scanned for that. */
 export function maintenanceOf(
   cluster: ClusterRuntime,
   census: Census,

@@ -34,14 +34,14 @@ export interface Notice extends ConditionClaim {
 
 export interface NoticesOptions {
   readonly lease: OperatorLease | undefined;
-  /** Names the fields that the CRDs on the API server lack; undefined when there are none. */
+  /** Returns a message with the fields that the CRDs on the API server lack; undefined when there are none. */
   readonly outdated: () => string | undefined;
 }
 
 /** Finds problems with the installation of the operator, not with a cluster. */
 export class Notices {
   private readonly options: NoticesOptions;
-  /** Clusters whose status has had our own lease. */
+  /** Clusters whose status has named our own lease at some time. */
   private readonly claimed = new Set<ObjectKey>();
 
   constructor(options: NoticesOptions) {
@@ -54,7 +54,7 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // Before our first write another lease may be that of a former operator.
+    // Another lease counts only after our first write. Before that, it may be from an earlier operator.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(other, ({ namespace, name }) => ({

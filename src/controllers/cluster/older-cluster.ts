@@ -9,9 +9,9 @@ export interface SafekeeperLocation {
 }
 
 /**
- * Finds an older SafekeeperCluster of the same namespace that has one of these safekeepers, for example under its name of
- * before a change in Git. Only one of them may manage the safekeepers: a pause or a limit of one would not hold for the
- * other. Other namespaces do not count, because their objects must not have an effect here.
+ * Finds an older SafekeeperCluster in the same namespace that has one of these safekeepers, for example after a rename
+ * in Git. Only one of them may manage the safekeepers, because a pause or a limit of one would not bind the other.
+ * Other namespaces are ignored: their objects must have no effect here.
  */
 export function findOlderCluster(
   object: SafekeeperCluster,
@@ -35,8 +35,8 @@ function isOlder({ metadata: a }: SafekeeperCluster, { metadata: b }: Safekeeper
 }
 
 /**
- * Safekeepers that were found by their pods are only in the status. The address of one that is unreachable may belong
- * to a pod of another cluster by now.
+ * The safekeepers of a cluster: from its spec, or from its status if it discovers pods. Unreachable ones are left out,
+ * because their addresses may belong to pods of another cluster by now.
  */
 function locationsOf({ spec, status }: SafekeeperCluster): readonly SafekeeperLocation[] {
   return spec.safekeepers ?? status?.safekeepers?.filter(({ reachable }) => reachable) ?? [];

@@ -48,14 +48,20 @@ export interface ClusterReconcilerOptions extends ClusterRuntimeOptions {
   readonly podWatch?: (key: ObjectKey) => PodWatchOptions;
 }
 
-/** People who solve a problem want to see it disappear soon. */
+/**
+ * How soon a cluster with a problem is checked again. It is short, so that people who solve the problem soon see it
+ * disappear.
+ */
 const PROBLEM_RECHECK_MS = 10_000;
 const SETTLING_POLL_MS = 100;
 
-/** Reconciles SafekeeperClusters: connects, finds and scans the safekeepers, has timelines read, and sums up. */
+/**
+ * Reconciles SafekeeperClusters: connects, finds and scans the safekeepers, enqueues their timelines, and writes the
+ * status.
+ */
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
-  /** Under which the timelines were last dispatched. */
+  /** The circumstances under which each cluster's timelines were last dispatched. */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   private readonly refills: Refills;
 
@@ -87,7 +93,7 @@ export class ClusterReconciler {
     const cluster = await this.connect(object, spec, signal);
     if (cluster === undefined) return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     if (!(await this.discover(object, cluster, signal)) || !(await this.isFirst(object, cluster, signal))) {
-      // Nothing else closes a cluster that was not adopted yet.
+      // Close the connection here, because nothing else closes that of a cluster which is not in the registry yet.
       cluster.connection.close();
       return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     }
@@ -114,8 +120,8 @@ export class ClusterReconciler {
   };
 
   /**
-   * The summary writes the status during a scan. A write for the older version would be refused, and the whole scan
-   * repeated.
+   * The newest version of the object, if its settings are unchanged. `ClusterSummary` may write the status during a
+   * scan. A write for the older version would then be refused, and the whole scan repeated.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
@@ -156,7 +162,7 @@ export class ClusterReconciler {
     try {
       await this.options.reporter.report(object, status, signal);
     } catch (failure) {
-      // Statuses may be what the API server refuses.
+      // Send an event instead, because the API server may be refusing status writes.
       this.options.reporter.warn(object, 'InternalError', message);
       throw failure;
     }
@@ -197,7 +203,8 @@ export class ClusterReconciler {
       await this.refuse(object, 'CredentialsInvalid', `${readiness.problem.message}.`, signal);
       return undefined;
     }
-    // At once, so that new credentials never go to old addresses, or old ones to new addresses.
+    // Apply credentials and spec together, so that new credentials never go to old addresses, or old ones to new
+    // addresses.
     connection.apply(spec, readiness.credentials);
     known?.update(spec);
     const cluster =
@@ -228,7 +235,7 @@ export class ClusterReconciler {
       search = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
       cluster.searchPods(search);
     }
-    // A StatefulSet keeps the pod of a replaced safekeeper, which must not pass for a new one.
+    // Never forget a replaced safekeeper: a StatefulSet keeps its pod, which must not be mistaken for a new safekeeper.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
     const found = await search.refresh(object, cluster.podWatch.lister(client, object.status), mayForget, signal);
     if (found.kind === 'Problem') {
@@ -303,7 +310,7 @@ export class ClusterReconciler {
     if (this.circumstances.has(cluster)) return;
     registry.set(cluster.key, { kind: 'Usable', cluster });
     void cluster.schedule.run(cluster.connection.closed);
-    // Objects that were created during the first scan, or are being deleted.
+    // Enqueue objects that are not in the table: they were created during the first scan, or are being deleted.
     for (const key of objects.byIndex('cluster', cluster.key).map(timelineKeyOf)) {
       if (cluster.timelines.get(splitTimelineKey(key).name) === undefined) enqueueTimeline(key, 'routine');
     }

@@ -11,9 +11,10 @@ export interface Recreated {
 }
 
 /**
- * Replicas that were lost and created again since the scan `before`: a compute does that within a second, and may have refilled
- * them by now. The new process of their safekeeper has written all their WAL, though its old one had them. Without a generation
- * Neon stores no time of creation. Throws only the signal's reason.
+ * Finds replicas that were lost and created again since the scan `before`. A compute does that within a second, and may
+ * have refilled them by now. Without a generation Neon stores no creation time. So they are recognized by metrics: the
+ * safekeeper's new process has written all their WAL, although its old process had them already. Throws only the
+ * signal's reason.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,

@@ -6,18 +6,21 @@ import { RESTORE_HEADER } from '../../safekeeper/http-api/api.ts';
 import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
-/** Also before the first reading: most starts are over by then. */
+/** Time between two readings. It also passes before the first one, because most starts are over by then. */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;
 
-/** `restore` lists the timelines on its disk only for requests that are marked, as those of its peers are. */
+/**
+ * Adds the header that peers send to a running `restore`. Without it, `restore` does not list the timelines on its
+ * disk.
+ */
 class RestoreClient extends SafekeeperClient {
   protected override toRequest(call: Call): HttpRequest {
     return { ...super.toRequest(call), headers: { [RESTORE_HEADER]: 'true' } };
   }
 }
 
-/** Reads how far `restore` is with the disks of safekeepers that wait for it. That is only shown, and decides nothing. */
+/** Reads the progress of `restore` on safekeepers that wait for it. The result is only shown, and decides nothing. */
 export class Refills {
   private readonly clock: Clock;
   private readonly dueAtMs = new WeakMap<ClusterRuntime, number>();
@@ -26,7 +29,10 @@ export class Refills {
     this.clock = clock;
   }
 
-  /** Timelines that these safekeepers last listed, less those on their disks. Undefined when that was not read now. */
+  /**
+   * How many timelines are still to be copied: those that these safekeepers last listed, minus those on their disks.
+   * Undefined if that was not read this time.
+   */
   async readRemaining(cluster: ClusterRuntime, signal: AbortSignal): Promise<number | undefined> {
     const waiting = [...cluster.safekeepers.keys()].filter((id) => cluster.isWaiting(id));
     if (waiting.length === 0) {

@@ -21,7 +21,9 @@ export interface ClusterReporterOptions {
   /** Adds the parts of the protection controller. */
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
-  /** Leaves out what the CRD on the API server does not know, which would be news every time. */
+  /**
+   * Removes fields that the CRD on the API server does not know. Otherwise the status would look changed every time.
+   */
   readonly storable: (status: SafekeeperClusterStatus) => SafekeeperClusterStatus;
 }
 
@@ -62,7 +64,7 @@ export class ClusterReporter {
     }
   }
 
-  /** For what no status can say. */
+  /** Sends a warning event, for something that has no place in the status. */
   warn(object: SafekeeperCluster, reason: Reason, message: string): void {
     this.options.events.record(object, { type: 'Warning', reason, message });
     this.options.log.warn({ cluster: keyOf(object), reason }, message);

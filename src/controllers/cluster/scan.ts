@@ -7,11 +7,11 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { scanCluster } from '../access/inventory/inventory.ts';
 import { movesOf } from '../state/replacements.ts';
 
-/** What reconciles of timelines depend on, beside their replicas. */
+/** What the reconciles of timelines depend on, apart from their replicas. */
 export interface Circumstances {
   /** Who the members are or shall be: a change concerns every timeline. */
   readonly members: string;
-  /** A change concerns timelines that are being worked on, and statuses of objects. */
+  /** Everything else. A change concerns only timelines that are being worked on, or that have an object. */
   readonly rest: readonly unknown[];
 }
 
@@ -39,7 +39,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
   return cluster.finishScan(now);
 }
 
-/** Has the timelines reconciled for which something has changed since `before`, possible losses first. */
+/** Enqueues the timelines for which something has changed since `before`, possible losses first. */
 // oxlint-disable-next-line complexity
 export function dispatch(
   cluster: ClusterRuntime,

@@ -57,7 +57,10 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
   };
 }
 
-/** A new pod is a known safekeeper only if it has the address of the old one. */
+/**
+ * Whether `restore` is running in the pod. A new pod is matched to a known safekeeper only if it has the old pod's
+ * address, so it is also looked up by name.
+ */
 function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: number | undefined): boolean {
   const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;
   return (
@@ -66,7 +69,10 @@ function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: 
   );
 }
 
-/** Those that need attention are read often anyway. */
+/**
+ * Whether this safekeeper's healthy timelines have all been read since `sinceMs`. Those that have not are prioritized.
+ * Timelines that need attention are left out, because they are read often anyway.
+ */
 function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, sinceMs: number): boolean {
   const older = [...timelines.values()].filter(
     ({ verdict, readAtMs }) =>
@@ -76,7 +82,10 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
   return older.length === 0;
 }
 
-/** Timelines whose repair has another outlook now say so at once. */
+/**
+ * Stores the outlook for each safekeeper's repair. Timelines whose outlook has changed are prioritized, so that their
+ * status shows it at once.
+ */
 function expectRepairs(cluster: ClusterRuntime, outlooks: ReadonlyMap<number, RepairOutlook>): void {
   const records = [...cluster.timelines.values()];
   const waiting = records.filter(({ verdict }) => verdict?.repair !== undefined);

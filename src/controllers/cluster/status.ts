@@ -95,7 +95,7 @@ export function buildProblemStatus(
   };
 }
 
-/** Whether the status has news. Changes of `lastSeen` alone, and of most messages, are not written. */
+/** Whether the status has changed enough to be written. Changes of `lastSeen` alone, and of most messages, are not. */
 export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const significantFields = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
@@ -104,9 +104,9 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
-      // It says whether `rescue` would begin.
+      // After a lost quorum the message counts too, because it says whether `rescue` could begin.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
-      // The API server returns fields in another order.
+      // Sorted, because the API server returns fields in another order.
       Object.entries(timelines ?? {})
         .filter(([, count]) => count !== undefined)
         .toSorted(([a], [b]) => (a < b ? -1 : 1)),
@@ -161,7 +161,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
 function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: SafekeeperClusterStatus): boolean {
   return safekeepers.some(({ id, disk }) => {
     const known = before.safekeepers?.find((each) => each.id === id)?.disk;
-    // A restarted operator has not read it yet.
+    // A missing value is no change: a restarted operator has not read the disk yet.
     if (disk === undefined || known === undefined) return disk !== undefined;
     return Math.abs(disk.freeBytes - known.freeBytes) > disk.capacityBytes / 100;
   });
@@ -182,13 +182,13 @@ export function clusterEvents(before: SafekeeperClusterStatus, after: Safekeeper
   }
   const [was, is] = [find(before, 'Ready'), find(after, 'Ready')];
   const isPlanned = (status: SafekeeperClusterStatus) => find(status, 'Reconciling')?.reason === 'Restarting';
-  // A restart that takes too long is news.
+  // A planned restart gets no event, unless it has taken too long and no longer counts as planned.
   if (is === undefined || isPlanned(after) || (is.reason === was?.reason && !isPlanned(before))) return events;
   const { message } = is;
   if (is.reason === 'InternalError') return [...events, { type: 'Warning', reason: is.reason, message }];
-  // A member that has just returned is no new trouble.
+  // No warning for a member that has just returned and is catching up.
   if (is.status === 'Unknown' || is.reason === 'ReplicaDetached') return events;
-  // Only the verdicts above set reasons, so this one is in the list.
+  // The cast is safe, because only the operator's own verdicts set this reason.
   if (is.status === 'False') return [...events, { type: 'Warning', reason: is.reason as Reason, message }];
   return was?.status === 'False' && !isPlanned(before)
     ? [...events, { type: 'Normal', reason: 'Recovered', message }]
@@ -220,7 +220,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
   } = census;
   const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
   const lost: Condition = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost', message };
-  // Replicas are missing or unreachable, and without its members nobody knows what a majority is.
+  // With unknown members and missing or unreachable replicas, it is not known whether a majority is left.
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );

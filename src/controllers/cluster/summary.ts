@@ -15,22 +15,25 @@ export interface ClusterSummaryOptions {
   readonly clock: Clock;
 }
 
-/** Earliest next updates of a cluster, monotonic. */
+/** The earliest monotonic times of a cluster's next routine update and next urgent update. */
 interface Turns {
   readonly routineMs: number;
   readonly urgentMs: number;
 }
 
 const INTERVAL_MIN_MS = 1_000;
-/** Largest shares of the time for this work while timelines change continuously. */
+/** The largest share of time that routine and urgent updates may take while timelines change continuously. */
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
-/** People who watch the figures see them change at least this often, unless that needs more than the larger share. */
+/**
+ * Routine updates come at least this often, for people who watch the figures, unless that would exceed
+ * `URGENT_SHARE_MAX`.
+ */
 const ROUTINE_INTERVAL_MS = 10_000;
 
 /**
- * Updates a cluster's status when its timelines change, between two scans of its safekeepers. Lost redundancy has turns of
- * its own, because evictions are held back only after the update.
+ * Updates a cluster's status when its timelines change between two scans. A loss of redundancy is urgent and has its
+ * own rate limit, because evictions are blocked only after the update.
  */
 export class ClusterSummary {
   private readonly options: ClusterSummaryOptions;
@@ -42,7 +45,10 @@ export class ClusterSummary {
     this.options = options;
   }
 
-  /** For a cluster with a timeline that has lost redundancy. It still has to be enqueued. */
+  /**
+   * Marks the cluster's next update as urgent, after a timeline has lost redundancy. The caller still has to enqueue
+   * the cluster.
+   */
   readonly prioritize = (cluster: ObjectKey): void => {
     this.urgent.add(cluster);
   };

@@ -20,7 +20,7 @@ export interface ClusterVerdict extends Verdict {
   readonly advice?: Steps | undefined;
 }
 
-/** What the status of a scanned cluster says first. */
+/** The main conditions and the message of a scanned cluster. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census, protection?: ProtectionStatus): ClusterVerdict {
   const verdict = unlessMissing(
     unlessPlanned(judgeFaults(cluster, census, protection?.outages ?? []), cluster, census),
@@ -28,7 +28,7 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
   );
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
-  // Without these nothing is known for sure, and no rescue runs.
+  // These problems are reported first: while they last nothing is known for sure, and no rescue runs.
   const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
   const retired = retiredCount === 0 ? '' : ` Not counted: ${countOf(retiredCount, 'retired timeline')}.`;
   if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
@@ -85,7 +85,10 @@ function unlessMissing(verdict: ClusterVerdict, protection: ProtectionStatus | u
   };
 }
 
-/** Nothing is wrong but that one safekeeper is being restarted on purpose. It is still not ready, and no other may stop. */
+/**
+ * Reports `Restarting` if the only problem is the planned restart of one safekeeper. The cluster is still not ready,
+ * and no other safekeeper may stop.
+ */
 function unlessPlanned(
   verdict: ClusterVerdict,
   cluster: ClusterRuntime,
@@ -246,7 +249,7 @@ function allDisksEmpty(count: number): ClusterVerdict {
   });
 }
 
-/** Their pods wait for good, and they are no longer expected. */
+/** Replaced safekeepers whose pods still run `restore`. They wait there for ever, and no longer count as expected. */
 function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
   return [...spec.replace.keys()].filter(
     (id) => podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true,
@@ -292,12 +295,13 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // A pod that does not respond says more than its safekeeper, as which then no pod responds.
+  // Pods come first: their problem is more specific than that of their safekeeper, which only says that no pod
+  // responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
-  // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
+  // A new pod that has not reported its id usually belongs to an unreachable safekeeper, so it is not named as well.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
   const cause = rootTrouble(unidentified) ?? first;
   const problem =
@@ -306,7 +310,7 @@ function describeUnreachable(
   return `${nameByKind(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
 }
 
-/** They say more than a request that has timed out. */
+/** Names the nodes that are down, which is more useful than the timeout of a request. */
 function describeDeadNodes(outages: readonly Outage[]): string | undefined {
   const dead = outages.filter(
     ({ state, backSince, signOfLife }) =>
@@ -329,8 +333,8 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
 }
 
 /**
- * For a cluster in which all safekeepers respond but timelines are not redundant. A loss determines the reason,
- * otherwise the first timeline.
+ * The verdict for a cluster whose safekeepers all respond, but whose timelines are not all redundant. The reason is
+ * `ReplicaLost` if any timeline has that, and otherwise the first in alphabetical order.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>
@@ -369,7 +373,7 @@ export function needsYou(reason: Reason, message: string, advice?: Steps): Clust
   };
 }
 
-/** Earlier observations may no longer be true. */
+/** After an internal error Ready is Unknown, because earlier observations may no longer be true. */
 export function internalError(message: string): ClusterVerdict {
   return { ...needsYou('InternalError', message), ready: { status: 'Unknown', reason: 'InternalError' } };
 }

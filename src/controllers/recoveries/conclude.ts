@@ -18,7 +18,7 @@ export type RecoveryResult =
       readonly kind: 'Recovered';
       readonly fromLsn: Lsn;
       readonly toLsn: Lsn;
-      /** Valid reads of the final read, and of the recipient after the pull. */
+      /** The statuses from the final read, and the recipient's status after the pull. */
       readonly reads: Observation;
     }
   /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
@@ -88,9 +88,9 @@ export async function conclude(
 }
 
 /**
- * A safekeeper ends its snapshot without a word when the next segment does not exist yet, because the WAL ends exactly on
- * a segment boundary, when there are too many segments, or when it cannot copy its uploaded partial segment for the
- * recipient.
+ * Finds out why a donor's snapshot broke off. A safekeeper ends it without an error message in three cases: its WAL
+ * ends exactly on a segment boundary, so that the next segment does not exist yet; there are too many segments; or it
+ * cannot copy its uploaded partial segment for the recipient.
  */
 async function explainBrokenStream(
   order: Verifier,
@@ -161,7 +161,8 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // A log that ends in an older term may be longer, so only logs of the same term are compared.
+    // Require more WAL than the replica has, in its own last term. The promised LSN alone would not do, because a log
+    // that ends in an older term may be longer.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',
@@ -174,7 +175,10 @@ async function verify(
   return { kind: 'Recovered', fromLsn: replica.horizonLsn, toLsn: replica.flushLsn, reads };
 }
 
-/** A recipient that restarts, or whose network fails for a moment, has the copy all the same. */
+/**
+ * Reads the recipient, and retries for a while. One that restarts, or whose network fails for a moment, still has the
+ * copy.
+ */
 async function readWhenReachable(
   order: Verifier,
   recipient: SafekeeperId,

@@ -26,7 +26,10 @@ interface Compared extends Observer {
   readonly comparisons: readonly Comparison[];
 }
 
-/** Those of `ids` that have their WAL on disk. A digest would make the others download it. */
+/**
+ * The members of `ids` that have their WAL on disk. Asking the others for a digest would make them download offloaded
+ * WAL.
+ */
 export async function residentMembers(
   { cluster, timeline, clock }: Observer,
   ids: readonly SafekeeperId[],
@@ -54,7 +57,7 @@ export async function compareWitnesses(
 ): Promise<Comparison[]> {
   const segments = sharedSegments(witnesses);
   const comparisons: Comparison[] = [];
-  // No safekeeper sends more.
+  // Only the last segments are compared, because no safekeeper sends more in a snapshot.
   for (const segment of segments.slice(-limits.snapshotSegmentCountMax)) {
     comparisons.push(await compareSegment(timeline, witnesses, segment, signal));
   }
@@ -66,7 +69,10 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
   return comparisons.find(({ suspects }) => suspects.includes(id))?.segment.name;
 }
 
-/** A pull takes everything from one donor. Only `restore` can take each record from a witness that has it intact. */
+/**
+ * Refuses a donor whose WAL may be damaged, because a pull takes everything from that one donor. Only `restore` can
+ * take each WAL record from a witness that has it intact.
+ */
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
@@ -74,7 +80,10 @@ export function refuseDonor({ comparisons, intent }: Compared, donor: Safekeeper
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 
-/** Marks a new replica as damaged if it is not what its donor had. Without a response that is left to the scrub. */
+/**
+ * Marks a new replica as damaged if its WAL differs from its donor's. If it does not respond, the periodic check of WAL
+ * files finds that later.
+ */
 export async function refuseCopy(
   order: Compared,
   { confirmed }: Copied,
@@ -98,7 +107,10 @@ export async function refuseCopy(
   };
 }
 
-/** A sound copy makes one witness dispensable, so one with wrong bytes can be reported now. */
+/**
+ * Reports a witness with wrong bytes as damaged. That waits until the copy is sound, because until then the witness was
+ * needed.
+ */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
   if (first !== undefined) tracking.disks.suspect(first.id, { kind: 'Missing', segments: [first.name], differs: true });

@@ -10,14 +10,17 @@ import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 
-/** Its database refuses transactions that meet. A repeat soon afterwards succeeds. */
+/**
+ * The error with which the storage controller's database refuses concurrent transactions. A retry soon afterwards
+ * succeeds.
+ */
 const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
 /** How long all requests wait after one that got no response, for example because the storage controller restarts. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
 const PRESENCE_INTERVAL_MS = 500;
-/** Requests have deadlines of their own, and there are two at most. */
+/** An upper limit for one migration. It sends two requests at most, each with a deadline of its own. */
 const REQUEST_MS_MAX = 15 * 60_000;
 
 export interface MigrationsOptions {
@@ -46,8 +49,8 @@ export interface Outage {
 }
 
 /**
- * Lets the storage controller change the safekeepers of timelines, a few at once. Each request follows a fresh look at
- * the timeline, so that nothing is repeated that somebody has changed since.
+ * Asks the storage controller to change the safekeepers of timelines, a few at once. The timeline is read again before
+ * each request, so that no request is repeated after somebody else has changed the members.
  */
 export class Migrations {
   private readonly options: MigrationsOptions;
@@ -58,7 +61,7 @@ export class Migrations {
   private readonly failures = new Map<ObjectKey, FailedMigration>();
   /** Why requests were not sent when it was their turn. */
   private readonly objections = new Map<ObjectKey, string>();
-  /** The last target that was confirmed, also of timelines that are no longer looked after. */
+  /** The last members that the storage controller has confirmed, also for timelines that are no longer tracked. */
   private readonly confirmed = new LRUCache<ObjectKey, string>({
     // `max` would allocate all entries at once.
     maxSize: CONFIRMED_MAX,
@@ -137,8 +140,8 @@ export class Migrations {
   }
 
   /**
-   * Sends one request, beside the reconciles. It ends when `areReachable` turns false: the storage controller then goes no
-   * further, and continues with the next request.
+   * Sends one request in the background. It is cancelled when `areReachable` turns false: the storage controller then
+   * stops, and continues at the next request.
    */
   start(
     key: ObjectKey,
@@ -151,7 +154,7 @@ export class Migrations {
     this.waiting.delete(key);
     this.running.add(key);
     this.objections.delete(key);
-    // The same members may have been confirmed before, and have changed since.
+    // Forget the last confirmation. It may name the same members, although they have changed in between.
     this.confirmed.delete(key);
     void this.run(key, timeline, migration, areReachable).finally(() => {
       this.running.delete(key);
@@ -161,7 +164,7 @@ export class Migrations {
     });
   }
 
-  /** Takes back what a timeline waits for that needs no migration now, or is no longer looked after. */
+  /** Forgets a timeline that needs no migration now, or is no longer tracked. */
   withdraw(key: ObjectKey): void {
     this.failures.delete(key);
     this.objections.delete(key);
@@ -222,7 +225,10 @@ export class Migrations {
     }
   }
 
-  /** An outage of the storage controller is no failed attempt of the timelines that meet it. */
+  /**
+   * Holds all requests back for a moment while the storage controller is unreachable. That does not count as a failed
+   * attempt of any timeline.
+   */
   private pause(problem: string): void {
     if (this.isPausing) return;
     const { clock, closed } = this.options;
@@ -230,7 +236,7 @@ export class Migrations {
     this.isPausing = true;
     const goOn = () => {
       this.isPausing = false;
-      // Nobody will ask, so nobody would learn that it is back.
+      // Clear the outage if no request is left, because nothing would notice that the controller is back.
       if (this.waitingCount + this.running.size === 0) this.outage = undefined;
       this.announce();
     };
@@ -252,7 +258,10 @@ export class Migrations {
     }
   }
 
-  /** The storage controller takes the same safekeepers in another order for another migration. */
+  /**
+   * Sends the request, and repeats it in the controller's order if necessary. The storage controller treats the same
+   * safekeepers in another order as another migration.
+   */
   private async migrate(
     timeline: TenantTimelineId,
     target: readonly SafekeeperId[],

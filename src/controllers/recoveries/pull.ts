@@ -54,16 +54,17 @@ export async function pull(
     await clearInheritedUploads(order, recipient, stall.signal);
     return pulled;
   } finally {
-    // The default reason is a DOMException, whose stack trace costs as much CPU time as a request.
+    // Pass a string as the reason. The default is a DOMException, whose stack trace costs as much CPU time as a
+    // request.
     watching.abort('ended');
     await watch;
   }
 }
 
 /**
- * Creates the replica of a timeline that never had a compute. Its donor has no WAL file, and cannot send a snapshot without one.
- * Undefined when the donor has been written to by now. The new replica can vote before it has its term, but no leader is elected
- * without one of the fenced witnesses.
+ * Creates the replica of a timeline that never had a compute, because its donor has no WAL file and cannot send a
+ * snapshot. Undefined if the donor has been written to by now. The new replica can vote before it gets its term. That
+ * is safe, because no leader is elected without one of the fenced witnesses.
  */
 export async function createUnwritten(
   { timeline, intent }: PullOrder,
@@ -81,7 +82,10 @@ export async function createUnwritten(
   return { kind: 'AlreadyExists' };
 }
 
-/** At once, because the recipient may upload its own partial segment at any time, and then deletes the others. */
+/**
+ * Makes the new replica forget the partial segments that its donor had uploaded. Call it right after the pull: the
+ * recipient may upload its own partial segment at any time, and then deletes the others.
+ */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },
   recipient: { readonly id: SafekeeperId } & Pick<SafekeeperHandle, 'client'>,
@@ -113,9 +117,9 @@ export interface PullWatcher {
 const INTERVAL_MS = 5_000;
 
 /**
- * Checks from time to time whether a pull makes progress, until the signal is aborted. Agents report the bytes that
- * have arrived. For safekeepers the only sign is the used space of their file system; without that only the pull's own
- * deadline is left. A missing response means nothing. Never throws.
+ * Polls the recipient for signs that a pull makes progress, until the signal is aborted. An agent reports the bytes
+ * that have arrived. For a safekeeper the only sign is the used space of its file system; if it does not report that,
+ * only the pull's own deadline applies. Failed requests are ignored. Never throws.
  */
 async function watchPull(
   { clock, stallTimeoutMs, timeline }: Pick<Observer, 'clock' | 'timeline'> & { readonly stallTimeoutMs: number },
@@ -142,7 +146,7 @@ async function watchPull(
       if (pull !== undefined) watcher.onBytes(pull.bytes);
       arrivedBytes = pull?.bytes;
     } catch {
-      // A missing response means nothing.
+      // A failed request says nothing about the pull.
     }
   }
 }

@@ -9,7 +9,7 @@ import type { RecoveryResult } from './conclude.ts';
 /** Input of {@link recover}, without what the task adds. */
 export type TaskOrder = Omit<RecoveryOrder, 'takeTurn'>;
 
-/** A planned or running recovery. It runs beside the controller's workers, because a pull may take very long. */
+/** A planned or running recovery. It runs outside the controller's workers, because a pull may take very long. */
 export class RecoveryTask implements RecoveryProgress {
   /** Identifies the recovery in the log. */
   readonly id: string;
@@ -45,7 +45,7 @@ export class RecoveryTask implements RecoveryProgress {
     return this.chosenDonor === undefined ? this.intent.members.all : [this.intent.recipient, this.chosenDonor];
   }
 
-  /** Resolves at its end, whatever the result, and returns the slot. */
+  /** Runs the recovery, and frees its slot. It resolves at the end, whatever the result. */
   async run(signal: AbortSignal): Promise<void> {
     using slot = this.slot;
     const onAbort = () => this.controller.abort(signal.reason);
@@ -60,7 +60,7 @@ export class RecoveryTask implements RecoveryProgress {
     signal.removeEventListener('abort', onAbort);
   }
 
-  /** Also stops the pull on the recipient. The result follows. */
+  /** Cancels the recovery, and with it the pull on the recipient. `result` is set a moment later. */
   cancel(reason: Error): void {
     this.controller.abort(reason);
   }

@@ -21,8 +21,8 @@ export interface Observer {
 }
 
 /**
- * Reads all replicas at once. Safekeepers that let the last scan time out are skipped, because waiting for them would occupy
- * all workers. The scan that finds them back has their timelines read.
+ * Reads all replicas at once. Safekeepers that timed out in the last scan are skipped, because waiting for them would
+ * occupy all workers. When a scan finds them reachable again, it enqueues their timelines.
  */
 export async function readAll(
   observer: Observer,
@@ -39,7 +39,10 @@ export async function readAll(
   return await readReplicas({ ...sourceOf(observer), ask: readUnlessUnreachable }, ids, signal);
 }
 
-/** Since the last scan a pod may have got the address of another, whose positions would then be recorded for the wrong one. */
+/**
+ * Checks that the address still belongs to this safekeeper. Another pod may have got it since the last scan, and its
+ * positions would be stored for the wrong safekeeper.
+ */
 async function identityProblem(
   { cluster }: Observer,
   id: SafekeeperId,
@@ -56,7 +59,7 @@ async function identityProblem(
   }
 }
 
-/** Reads the `others`, and then `last`, each with its id. */
+/** Reads the `others`, and then `last`, and verifies the id of each. */
 export async function readLast(
   observer: Observer,
   last: SafekeeperId,

@@ -40,7 +40,7 @@ export interface RecoveryOrder extends Observer, PullOrder {
   /** Whether no other operator can be leading, by our own clock. */
   readonly isLeading: () => boolean;
   readonly takeTurn: Slot['takeTurn'];
-  /** Told when a connected compute has to be elected anew. */
+  /** Called when the fence forces a new election of a connected compute. */
   readonly onElection: () => void;
 }
 
@@ -55,11 +55,11 @@ export interface RecoveryProgress {
   bytesDone: number | undefined;
 }
 
-/** Age up to which the API server's permission counts when the final read begins. */
+/** How long a successful check of the objects on the API server stays valid. */
 const CURRENT_MS = 1_000;
-/** Age at which the recipient is read again. */
+/** If the recipient's last read is older than this when the pull can start, it is read again. */
 const RECIPIENT_AGE_MAX_MS = 20;
-/** Copies within one attempt, when the donor's term changes during the copy. */
+/** The most copies in one attempt. A copy is repeated when the donor's term changes during it. */
 const COPIES_MAX = 3;
 
 const OVERTAKEN = { kind: 'Overtaken', message: 'it timed out waiting for a free copy slot' } as const;
@@ -72,9 +72,10 @@ type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison
 type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
 
 /**
- * Carries out one intent: compares the witnesses, raises the fence, waits for computes to settle, reads everything again, pulls and verifies.
- * It needs its turn only for the final read and the pull, because the limits are for pulls. It can be repeated: after a
- * crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
+ * Carries out one planned recovery: compares the witnesses, raises the fence, waits for the compute's election, reads
+ * everything again, pulls and verifies. Only the final read and the pull wait for a turn, because the limits are for
+ * pulls. It is safe to repeat: after a crash the next reconcile plans again, and the fence is still valid. Throws only
+ * the signal's reason.
  */
 export async function recover(
   order: RecoveryOrder,
@@ -130,8 +131,8 @@ async function copy(
 }
 
 /**
- * A snapshot breaks when its donor's term changes, for example because a compute was elected late. The copy began too
- * early, but did not fail.
+ * Whether the snapshot broke because the donor's term changed, for example after a late election. Such a copy began too
+ * early, and does not count as a failure.
  */
 async function hasDonorTermChanged(
   order: RecoveryOrder,
@@ -144,7 +145,10 @@ async function hasDonorTermChanged(
   return now !== undefined && now.term !== status.term;
 }
 
-/** Reuses a permission for a moment. It is requested before the turn comes, so that it does not delay others. */
+/**
+ * Caches a successful check of the objects for a moment. The check can then be made before the recovery's turn, where
+ * it delays no other recovery.
+ */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
   clock: RecoveryOrder['clock'],
@@ -214,7 +218,8 @@ async function confirmAndPull(
     confirmed = confirm(order, ready, finalRead);
     if (confirmed.kind === 'Discarded') return confirmed;
   }
-  // A process that was frozen after the reads does not know what another operator has restored meanwhile.
+  // Check leadership last. If this process was frozen after the reads, another operator may have restored the replica
+  // meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
   const listener = { onBytes: (bytes: number) => (progress.bytesDone = bytes), onPulled: () => pulling.succeed() };
   const sent = await pull(order, recipient, donor, listener, signal);
@@ -242,8 +247,8 @@ async function takeFinalRead(
 }
 
 /**
- * Asks replaced safekeepers whether they run, once for all timelines that are about to be copied: on a node that has
- * vanished each request takes its whole time.
+ * Asks replaced safekeepers whether they still run. One request serves all timelines that are about to be copied,
+ * because a request to a node that has vanished takes its whole timeout.
  */
 async function askFormer(
   { cluster, clock }: RecoveryOrder,

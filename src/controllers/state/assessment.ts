@@ -9,7 +9,10 @@ import { memoized } from './shared.ts';
 
 /** What a timeline means for its cluster's counts, budget and metrics. */
 export interface Assessment {
-  /** `Uncounted`: it is being deleted or the leftover of a deletion, or an object has a wrong id. */
+  /**
+   * `Uncounted`: the timeline is being deleted, is left over from a deletion, or is retired, or its object has a wrong
+   * id.
+   */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
   /** Reasons of Ready, and of Reconciling and Stalled when they are True. */
   readonly ready: Reason;
@@ -34,12 +37,13 @@ const UNREAD: Assessment = {
 };
 
 /**
- * Assesses records by their verdicts and the last scan. So a safekeeper that is away counts at once, without a read of its
- * timelines. Equal results are one object.
+ * Returns a function that assesses a `TimelineRecord` by its verdict and the last scan. An unreachable safekeeper thus
+ * counts at once, before its timelines are read. Equal results share one object.
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));
-  // Bad news holds until it is disproved, good news does not.
+  // For a stale verdict: a timeline that was redundant counts as unread, and one that was degraded stays so until it is
+  // read.
   const voided = memoized((verdict: TimelineVerdict) => {
     const last = current(verdict);
     return last.state === 'Redundant' ? UNREAD : { ...last, holdsMaintenance: !verdict.isObsolete };
@@ -55,7 +59,7 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const reachableCount = verdict.witnesses.filter((id) => stateOf(id) === 'Reachable').length;
   const isAway = find('Ready', 'True') !== undefined && reachableCount < verdict.witnesses.length;
   const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
-  // A stuck replica is there, but no commit reaches it.
+  // A stuck replica does not count, because no commit reaches it.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
   const isCounted =
     reason !== 'TimelineNotFound' &&

@@ -1,14 +1,15 @@
 import type { Clock } from '../../base/clock.ts';
 import { DelayHeap } from '../../kube/queue/delay-heap.ts';
 
-/** Reads that only refresh a verdict, because no recovery can begin. */
+/** The rate of reads that only refresh a verdict, while no recovery can begin. */
 const REFRESHES_PER_SECOND = 20;
-/** Reads at once, so that the requests of running recoveries do not wait behind them. */
+/** The most concurrent reads, so that they do not delay the requests of running recoveries. */
 const READING_MAX = 8;
 
 /**
- * The idle timelines of a mass loss that wait for their recovery, by `tenant/timeline`. Scans show whether their replicas are
- * still missing. So each is read when its recovery can begin, and not once more before that just to be queued.
+ * The idle timelines of a mass loss that wait for their recovery, by `tenant/timeline`. Scans already show whether
+ * their replicas are still missing. So each timeline is read only when its recovery can begin, which saves one read for
+ * each.
  */
 export class Backlog {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -28,18 +29,18 @@ export class Backlog {
     this.waiting.addEarliest(key, this.clock.monotonicMs() + delayMs);
   }
 
-  /** Whether its delay is over, so that it only waits for room. */
+  /** Whether the timeline's delay is over, so that it only waits for a free slot. */
   isDue(key: string): boolean {
     return this.taken.has(key) || this.waiting.timeOf(key) <= this.clock.monotonicMs();
   }
 
   advance(passedMs: number): void {
-    // Reads for recoveries count against the refreshes, so quick copies leave none.
+    // Reads for recoveries use up the budget for refreshes, so none are made while copies are quick.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }
 
-  /** The next timeline to reconcile, if one is due and there is room for it. */
+  /** The next timeline to reconcile, if one is due and the limits allow it. */
   take(): string | undefined {
     const next = this.waiting.peek();
     const readingCount = this.taken.size + this.runningCount;
@@ -52,7 +53,7 @@ export class Backlog {
     return next.key;
   }
 
-  /** Call it for every reconcile, whatever has caused it. Call the result at its end. */
+  /** Call it for every reconcile, whatever has caused it. Call the returned function when the reconcile ends. */
   begin(key: string): () => void {
     const count = Number(this.taken.delete(key));
     this.waiting.delete(key);

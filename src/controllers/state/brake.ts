@@ -5,26 +5,29 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * A derivation may walk all losses. In a mass loss it therefore waits for one change in this many losses, or for the
- * next scan.
+ * Computing the brake may walk all losses. So in a mass loss it is computed again only after the table has changed once
+ * for each this many losses, or after the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 
 interface Derived {
   readonly spec: ClusterSpec;
   readonly inventory: Inventory;
-  /** The table's revision from which on it is outdated. */
+  /** The table's revision at which this result expires. */
   readonly untilRevision: number;
   readonly reason: string | undefined;
 }
 
-/** The storm brake of one cluster (docs/internals/recovery.md). It follows the table by itself: nobody has to update it. */
+/**
+ * The storm brake of one cluster (docs/internals/recovery.md). It is computed from the table on demand, so nobody has
+ * to update it.
+ */
 export class Brake {
   private readonly table: TimelineTable;
   private readonly onSwitch: () => void;
   private last: Derived | undefined;
 
-  /** `onSwitch` hears when it turns out to be engaged or released. */
+  /** `onSwitch` is called when a computation finds that the brake has been engaged or released. */
   constructor(table: TimelineTable, onSwitch: () => void) {
     this.table = table;
     this.onSwitch = onSwitch;

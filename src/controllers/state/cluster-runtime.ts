@@ -150,7 +150,7 @@ export class ClusterRuntime {
     return this.controller?.migrations;
   }
 
-  /** Undefined unless the spec names them. */
+  /** Undefined unless the spec has `pageservers`. */
   get pageservers(): Pageservers | undefined {
     return this.named;
   }
@@ -179,7 +179,10 @@ export class ClusterRuntime {
     return [...this.inventory.views.values()].filter((view) => !isGoneForGood(this.spec, view));
   }
 
-  /** The last scan, in which a safekeeper whose pod has begun to end since counts as unreachable. */
+  /**
+   * The last scan, except that a safekeeper counts as unreachable if its pod was deleted or its container restarted
+   * since.
+   */
   get presence(): Inventory {
     const views = [...this.inventory.views].map(([id, view]): [SafekeeperId, SafekeeperView] => {
       const problem = view.state.kind === 'Reachable' ? this.podWatch.describeEnd(id) : undefined;
@@ -196,7 +199,7 @@ export class ClusterRuntime {
     return this.stormBrake.reason(this.spec);
   }
 
-  /** Whether the safekeeper does not run yet because `restore` does. */
+  /** Whether the safekeeper has not started yet because `restore` is still running. */
   isWaiting(id: SafekeeperId): boolean {
     const state = this.inventory.views.get(id)?.state;
     if (state?.kind !== 'Unreachable') return false;
@@ -205,7 +208,10 @@ export class ClusterRuntime {
     );
   }
 
-  /** Whether a replica that the safekeeper does not find is sealed. Of many seals its pod names only the first. */
+  /**
+   * For a replica that the safekeeper does not find: whether it is sealed, and whether the operator would restart the
+   * pod for it (`Managed`). If a pod has too many seals to name them all, every missing replica counts as sealed.
+   */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const sealed = this.podOf(id)?.sealed;
     if (sealed === undefined || (sealed.count === sealed.timelines.length && !sealed.timelines.includes(timelineId)))
@@ -214,12 +220,12 @@ export class ClusterRuntime {
     return sealed.isManaged && restartsPod ? 'Managed' : 'Unmanaged';
   }
 
-  /** Whether the operator can restart its pod behind `restore`, without a person. */
+  /** Whether the operator can restart the safekeeper's pod with `restore`, without a person. */
   mayRepair(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && this.repairOutlooks.of(id).obstacles.length === 0;
   }
 
-  /** Whether its container has restarted, which runs no init container. */
+  /** Whether the safekeeper's container has restarted. That does not run init containers, so `restore` was skipped. */
   hasSkippedRestore(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;
   }
@@ -233,7 +239,7 @@ export class ClusterRuntime {
     this.options.enqueueTimeline(timelineKey(this.key, name.key), priority);
   }
 
-  /** Ends all work on the timeline, but for a running migration. */
+  /** Ends all work on the timeline, except a running migration. */
   abandon(record: TimelineRecord, why: string): void {
     const key = timelineKey(this.key, record.name.key);
     this.trackings.end(record, why);
@@ -316,7 +322,7 @@ export class ClusterRuntime {
     this.outdated = problem;
   }
 
-  /** Begins a scan, which ends an earlier fault unless it happens again. */
+  /** Begins a scan, and clears the fault of the previous one. */
   beginScan(paused: string | undefined): void {
     this.pause = paused;
     this.unexpected = undefined;
@@ -334,7 +340,7 @@ export class ClusterRuntime {
     const { changed } = compareScans(this.inventory, now);
     const voided = this.timelines.follow(now, expected, this.ownership);
     this.trackings.followScan([...voided.contradicted, ...voided.stillContradicted], this.admission.isBusy);
-    // Not every safekeeper reports the start of its process.
+    // Also detect restarts by the pods, because not every safekeeper reports the start of its process.
     const renewed = this.podWatch.finishScan(this.discovery, this.search?.pods ?? []);
     for (const record of renewed.length === 0 ? [] : this.timelines.values())
       if (!record.isStale && renewed.some((id) => record.involves(id)))
@@ -344,7 +350,7 @@ export class ClusterRuntime {
     return voided;
   }
 
-  /** Takes the pods that the listed addresses name. */
+  /** Stores the pods that the URLs in `spec.safekeepers` refer to. */
   foundNamed(pods: readonly NamedPod[]): void {
     this.connection.addresses.update(pods);
     this.knownPods = pods;

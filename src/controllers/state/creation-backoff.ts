@@ -1,12 +1,14 @@
 import { describeError } from '../../base/failure.ts';
 import { KubeApiError } from '../../kube/api-error.ts';
 
-/** Whether the API server accepts new SafekeeperTimelines. After a failure it is tried once for each scan. */
+/**
+ * Whether the API server accepts new SafekeeperTimelines. After a failure, only one creation is tried for each scan.
+ */
 export class CreationBackoff {
   private isOpen = true;
   private refusal: { readonly message: string; readonly isLasting: boolean } | undefined;
 
-  /** Why objects have been refused since the scan before the last one, if so. */
+  /** Why objects are refused, if that has happened in two scans in a row. */
   get lastingRefusal(): string | undefined {
     return this.refusal?.isLasting === true ? this.refusal.message : undefined;
   }
@@ -29,7 +31,7 @@ export class CreationBackoff {
     this.refusal = undefined;
   }
 
-  /** Without a response, or when it is busy, the API server has refused nothing. */
+  /** A timeout or throttling pauses the attempts too, but does not count as a refusal. */
   failed(error: unknown): void {
     const isRefused = error instanceof KubeApiError && error.reason !== 'TooManyRequests';
     if (isRefused && this.isOpen) this.refusal = { message: describeError(error), isLasting: this.isRefused };

@@ -3,27 +3,42 @@ import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 
-/** A replica that its safekeeper does not have. Grace period, storm brake, status and metrics all take it from here. */
+/**
+ * A replica that its safekeeper does not have. The grace period, the storm brake, the status and the metrics all use
+ * this entry.
+ */
 export interface Loss {
-  /** When it was first seen: monotonic time in ms, and as people read it. */
+  /** When the loss was first seen: as monotonic time in ms, and as a timestamp for people. */
   readonly sinceMs: number;
   readonly since: string;
   /** The process that reports it. While that runs, the replica cannot have been restored in between. */
   readonly process: ProcessStart | undefined;
   /** Monotonic time in ms since when that process has reported it. */
   readonly reportedSinceMs: number;
-  /** Set after that process has refused a copy, because it could not load a directory: monotonic time of the next attempt. */
+  /**
+   * Set if that process has refused a copy because of a directory that it could not load: the monotonic time of the
+   * next attempt.
+   */
   readonly unloadableUntilMs?: number | undefined;
-  /** Set after a directory has kept that process from creating a seed. A pod that has started without `restore` reports no seals. */
+  /**
+   * Set if a directory has kept that process from creating a seed. It is probably a seal, which a pod that started
+   * without `restore` does not report.
+   */
   readonly hasUnreportedSeal?: true;
 }
 
 export type Losses = ReadonlyMap<SafekeeperId, Loss>;
 export const NO_LOSSES: Losses = new Map();
 
-/** A refused pull has downloaded everything in vain, and only a person can change that disk. */
+/**
+ * The delay after a pull that a directory has blocked. It is long, because such a pull downloads everything in vain,
+ * and only a person can change that disk.
+ */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
-/** A person lifts a seal without a restart, and only a pull shows that. */
+/**
+ * The delay after a pull that a seal has blocked. It is short, because a person may lift the seal, and only another
+ * pull shows that.
+ */
 const SEAL_RETRY_MS = 45_000;
 
 /** Until when the directory counts as being in the way of a pull; undefined once that time has come. */
@@ -36,7 +51,7 @@ const CLOCK_STEP_MS = 5_000;
 
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
-/** The loss after `process` has reported it. A new process voids all that was known but its start. */
+/** The loss after `process` has reported it. If the process is new, only the time at which the loss began is kept. */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
   const nowMs = clock.monotonicMs();
@@ -48,13 +63,16 @@ export function reportedLoss(known: Loss | undefined, process: ProcessStart | un
   };
 }
 
-/** Follows a clock that was set: the next operator learns from these dates which losses came together. */
+/**
+ * Corrects the loss's timestamp after the wall clock was set. The next operator learns from these timestamps which
+ * losses happened together.
+ */
 export function withCorrectedDate(loss: Loss, clock: Now): Loss {
   const wallMs = clock.wallTimeMs() - (clock.monotonicMs() - loss.sinceMs);
   return Math.abs(wallMs - Date.parse(loss.since)) > CLOCK_STEP_MS ? { ...loss, since: formatTimestamp(wallMs) } : loss;
 }
 
-/** An entry without `lostSince` is that of a directory that could not be loaded. */
+/** The loss as the status stores it. An entry without `lostSince` stands for a directory that could not be loaded. */
 export function lossEntry(
   id: SafekeeperId,
   { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }: Loss,
@@ -68,7 +86,7 @@ export function lossEntry(
   };
 }
 
-/** Losses with the same key have the same entries. */
+/** A key for comparing losses: if two keys are equal, so are the stored entries. */
 export function lossesKey(losses: Losses): string {
   let key = '';
   for (const [id, { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }] of losses)

@@ -24,7 +24,7 @@ export class ClusterRegistry implements AsyncDisposable {
     for (const entry of this.entries.values()) if (entry.kind === 'Usable') yield entry.cluster;
   }
 
-  /** What is known of a cluster's timelines outlasts its problems. */
+  /** The cluster's table of timelines, which is kept even while the cluster is unusable. */
   timelinesOf(key: ObjectKey): TimelineTable | undefined {
     const entry = this.entries.get(key);
     return entry?.kind === 'Usable' ? entry.cluster.timelines : entry?.timelines;
@@ -35,7 +35,7 @@ export class ClusterRegistry implements AsyncDisposable {
     return [...this.entries.keys()].flatMap((key) => (key.startsWith(prefix) ? [key.slice(prefix.length)] : []));
   }
 
-  /** Closes the connections of the cluster that it replaces. */
+  /** Sets the entry, and closes the connections of the cluster that it replaces. */
   set(key: ObjectKey, entry: ClusterEntry): void {
     const before = this.entries.get(key);
     if (before?.kind === 'Usable' && !(entry.kind === 'Usable' && entry.cluster === before.cluster)) {

@@ -12,7 +12,7 @@ export class RepairOutlooks {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }
 
-  /** False for a pod that the operator never restarts, such as one whose data would go with it. */
+  /** False for a pod that the operator never restarts, such as one whose data would be deleted with it. */
   isManaged(id: SafekeeperId): boolean {
     return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');
   }

@@ -12,8 +12,8 @@ export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, s
 }
 
 /**
- * Who takes the places of whom in timelines with a membership configuration. A safekeeper that is drained to one that is
- * gone for good goes on to the successor of that one.
+ * Maps each leaving safekeeper to the one that takes its place, in timelines with a membership configuration. If the
+ * target of a drain is replaced itself, its successor takes the place.
  */
 export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
   if (drain.size === 0) return replace;
@@ -23,8 +23,8 @@ export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain
 }
 
 /**
- * How far `spec.replace` and `spec.drain` have come; undefined when they name nobody. Timelines that have not begun to move
- * count, too: otherwise nothing would seem to be left right after the spec has changed.
+ * The progress of `spec.replace` and `spec.drain`; undefined if they are empty. Timelines that have not begun to move
+ * count too. Otherwise the work would look finished right after the spec has changed.
  */
 export function countReplacements(
   spec: Pick<ClusterSpec, 'replace' | 'drain'>,
@@ -36,7 +36,8 @@ export function countReplacements(
   const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
-    // The storage controller deletes what a safekeeper did not give up, and with it WAL in remote storage.
+    // A timeline has left only when the old safekeeper no longer lists it. Otherwise the storage controller would
+    // delete that replica later, and with it WAL in remote storage.
     const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
       memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
     const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));
@@ -50,7 +51,7 @@ export function countReplacements(
       timelines: moving.length + others.length,
       copied: moving.filter((record) => hasLeft(record) && assess(record).state === 'Redundant').length,
       waiting: moving.filter(({ memberFacts }) => !memberFacts.computeHasList).length,
-      // Always that of the same timeline, so that the status stays the same.
+      // Sorted, so that the same problem is shown each time and the status does not change.
       problem: moving.flatMap(({ verdict }) => verdict?.migrationProblem ?? []).sort()[0],
     };
   });

@@ -13,12 +13,14 @@ import type { TimelineTable } from './table.ts';
 export interface ScheduleOptions {
   readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
   readonly verifyIntervalMs: () => number;
-  /** Recoveries check the disks that they need themselves. */
+  /** Checks of files pause while this is true, because recoveries check the disks that they need themselves. */
   readonly areRecoveriesBusy: () => boolean;
   readonly isMassLoss: () => boolean;
   /** How many recoveries could begin now. */
   readonly freeSlots: () => number;
-  /** Finds the timelines that should not wait for their turn, at a fraction of a round's cost. Never rejects. */
+  /**
+   * Finds the timelines that should be read before their turn. It costs a fraction of reading them all. Never rejects.
+   */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
   /** Takes `tenant/timeline`. */
   readonly enqueue: (key: string) => void;
@@ -33,21 +35,29 @@ export interface Check extends Disposable {
   readonly fileRound: number | undefined;
 }
 
-/** Checks that are queued or running, so that no recovery and no other cluster waits behind a whole round. */
+/**
+ * The most checks that are queued or running, so that no recovery and no other cluster has to wait for a whole round.
+ */
 const CHECKS_MAX = 64;
-/** They follow each other without a pause, so they use the time that slow copies leave. */
+/**
+ * The most checks during a mass recovery. They follow each other without a pause, so they use the time that slow copies
+ * leave.
+ */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
-/** With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
+/** Time for each timeline in a round. With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
 const INTERVAL_MS_EACH = 360;
-/** Five minutes in a round of an hour. */
+/** How often {@link screen} runs in a round: every five minutes in a round of an hour. */
 const SCREENS_PER_ROUND = 12;
-/** A check of a timeline's files takes a safekeeper longer than a read of its status. */
+/** A round of file checks lasts this many rounds of status reads, because it takes a safekeeper longer. */
 export const FILE_INTERVALS = 6;
 /** Largest share of the time during which a safekeeper checks files. It mostly waits then. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
-/** More than the rounds in which all segments of the longest timelines are read. */
+/**
+ * The first round gets a random number below this. It exceeds the number of rounds that cover all segments of the
+ * longest timelines.
+ */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
 const SETTLING_COUNT_MAX = 500;
@@ -65,7 +75,7 @@ export class CheckSchedule {
   private runningCount = 0;
   private awaited = { keys: new Set<string>(), untilMs: 0 };
   private readingFiles: string | undefined;
-  /** Negative after a check that took long. */
+  /** Time in ms that checks of files may still use. Negative after a check that took long. */
   private fileBudgetMs = 0;
   /** Time in ms since the last screen; undefined during one. */
   private unscreenedMs: number | undefined = 0;
@@ -74,7 +84,7 @@ export class CheckSchedule {
     this.options = options;
     this.backlog = new Backlog(options.clock, options.freeSlots);
     this.statuses = new Round(options.table, 0);
-    // Operators that restart often would otherwise always check the same files.
+    // Start at a random round. Otherwise an operator that restarts often would always check the same files.
     this.files = new Round(options.table, options.random() * FIRST_ROUND_MAX);
   }
 
@@ -85,14 +95,14 @@ export class CheckSchedule {
   }
 
   /**
-   * Whether a few timelines are being read after the last scan. A status is worth that wait: otherwise every new or deleted
-   * branch would make the cluster unready for a moment.
+   * Whether the status should wait because a few timelines are still being read after the last scan. Otherwise every
+   * new or deleted branch would make the cluster unready for a moment.
    */
   get isSettling(): boolean {
     return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;
   }
 
-  /** Begins to settle, until each of these has had a whole reconcile. */
+  /** Sets {@link isSettling} until each of these timelines has been reconciled. It is skipped for very many. */
   expect(records: readonly TimelineRecord[]): void {
     const keys = records.length > SETTLING_COUNT_MAX ? [] : records.map(({ name }) => name.key);
     this.awaited = { keys: new Set(keys), untilMs: this.options.clock.monotonicMs() + SETTLING_MS_MAX };
@@ -146,7 +156,7 @@ export class CheckSchedule {
     };
   }
 
-  /** Not in small clusters, whose rounds are short enough. */
+  /** Runs {@link screen} when it is due. Small clusters skip it, because their rounds are short enough. */
   private async screenIfDue(passedMs: number, signal: AbortSignal): Promise<void> {
     const { intervalMs } = this;
     const screenMs = Math.max(INTERVAL_MS_MIN, intervalMs / SCREENS_PER_ROUND);
@@ -174,9 +184,9 @@ export class CheckSchedule {
   }
 }
 
-/** Goes round the table, with prioritized timelines first. */
+/** Cycles through all timelines of the table, with prioritized ones first. */
 class Round {
-  /** The fraction is where the first round begins. */
+  /** The number of rounds. At first its fraction says where in the table the first round begins. */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();
@@ -194,7 +204,7 @@ class Round {
     return Math.floor(this.rounds);
   }
 
-  /** Makes this part of a round due. It never owes more than one round. */
+  /** Makes this fraction of a round due. No more than one round is ever due. */
   advance(part: number): void {
     this.dueCount = Math.min(this.table.size, this.dueCount + part * this.table.size);
   }
@@ -229,8 +239,8 @@ class Round {
 }
 
 /**
- * Has the safekeepers sum up their replicas, one after another, and returns the timelines whose statuses are worth reading
- * before their turn. Never rejects: a safekeeper without a summary leaves its timelines to their turns.
+ * Reads each safekeeper's summary of its replicas, one after another, and returns the timelines whose statuses are
+ * worth reading before their turn. Never rejects: without a summary, timelines just wait for their turn.
  */
 export async function screen(
   table: Pick<TimelineTable, 'get' | 'inventory'>,
@@ -265,7 +275,7 @@ export async function screen(
   return due;
 }
 
-/** Other timelines are about to be read anyway, and other replicas count for nothing. */
+/** Only witnesses of healthy timelines are screened. Other timelines are about to be read anyway. */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);
 }

@@ -3,7 +3,10 @@ import { LRUCache } from 'lru-cache';
 const known = new LRUCache<string, object>({ max: 10_000 });
 const handedOut = new WeakSet<object>();
 
-/** One object for equal values, which nobody may change: there may be 100,000 timelines, and most are alike. */
+/**
+ * Returns one shared object for equal values, which nobody may change. That saves memory: there may be 100,000
+ * timelines, and most are alike.
+ */
 export function shared<Value extends object>(value: Value): Value {
   if (handedOut.has(value)) return value;
   const key = JSON.stringify(value, (_name, part: unknown) => (typeof part === 'bigint' ? `${part}n` : part));

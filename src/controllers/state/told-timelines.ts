@@ -8,9 +8,9 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * What a roster says of the timelines. The ledger has all of them, so a large cluster names only the urgent ones: those that a
- * person has decided on, then those that lack a replica, then deleted ones. The positions in `kept` stay while the WAL has
- * only grown, or every commit would rewrite the status and all pods.
+ * The timelines that the roster names for `restore`. The ledger has all of them, so in a large cluster the roster names
+ * only the urgent ones: those that a person has decided on, then those that lack a replica, then deleted ones. The
+ * positions in `kept` stay while the WAL has only grown, or every commit would rewrite the status and all pods.
  */
 export function toldTimelines(
   table: TimelineTable,
@@ -47,7 +47,7 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
   const isKept =
     earlier !== undefined &&
     [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
-    // A timeline whose members are unknown has no record of its history.
+    // A timeline whose members are unknown has no baseline.
     (earlier.baseline === undefined || baseline === undefined
       ? earlier.baseline === baseline && earlier.replicas.size === commits.size
       : hasOnlyGrownLately(earlier.baseline, baseline));

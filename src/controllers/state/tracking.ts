@@ -22,14 +22,19 @@ export interface FailedRecovery extends FailedAttempts {
 }
 
 interface KnownPlacement {
-  /** It counts while what the replicas show is the same. */
+  /**
+   * What the replicas showed when the storage controller was asked. The response is reused while that stays the same.
+   */
   readonly askedFor: string;
   /** Monotonic time in ms. */
   readonly atMs: number;
   readonly membership: Membership;
 }
 
-/** The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the record. Others get it read-only. */
+/**
+ * The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the
+ * `TimelineRecord`. Other code gets it read-only.
+ */
 export class Tracking {
   memory = EMPTY_MEMORY;
   /** Monotonic time in ms at which the last reads had ended. */
@@ -41,9 +46,12 @@ export class Tracking {
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
-  /** The last fence. Further attempts reuse it, and interrupt nobody again. */
+  /** The last fence. Further attempts reuse it, so that no compute is interrupted again. */
   fence: Fence | undefined;
-  /** Its term, which outlasts it: the first status of a quick recovery may be that of its end. */
+  /**
+   * The term of the last fence. It is kept after `fence` is cleared, because a quick recovery may end before its first
+   * status is written.
+   */
   fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
   ended: readonly HistoryEntry[] = [];
@@ -60,7 +68,7 @@ export class Tracking {
     this.fence = rememberedFence(status);
   }
 
-  /** `knownSinceMs` knows better since when a safekeeper has given its response, if anybody does. */
+  /** Adds a round of reads. `knownSinceMs` may return a better time since which a safekeeper has given its response. */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
     this.memory = remember(this.memory, observation, nowMs);
@@ -119,7 +127,7 @@ export class Tracking {
     this.refused = refused;
   }
 
-  /** Call it once in each reconcile. Returns for how many ms all of them have ended in this kind of wait. */
+  /** Call it once in each reconcile. Returns for how many ms every reconcile has ended in this kind of wait. */
   waitedMs(kind: string | undefined, nowMs: number): number {
     if (this.wait === undefined || this.wait.kind !== kind) this.wait = { kind, sinceMs: nowMs };
     return nowMs - this.wait.sinceMs;
@@ -143,9 +151,14 @@ export class Tracking {
   }
 }
 
-/** Each takes a few KiB. Further timelines in trouble are counted and reported, and worked on when there is room. */
+/**
+ * The most trackings; each takes a few KiB. Further timelines in trouble are counted and reported, and worked on when a
+ * tracking is free.
+ */
 const COUNT_MAX = 25_000;
-/** More than people read one by one. */
+/**
+ * With more timelines in trouble than this, the cluster reports one mass loss, because nobody would read about each.
+ */
 const ITEMIZED_COUNT_MAX = 500;
 
 /** The timelines of a cluster that are being worked on. A healthy one has a tracking only during its reconcile. */
@@ -161,7 +174,7 @@ export class Trackings {
     return COUNT_MAX - this.all.size;
   }
 
-  /** Whether the rest is kept for timelines that need attention. */
+  /** Whether half of the trackings are in use. The rest are then reserved for timelines that need attention. */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;
   }
@@ -171,7 +184,10 @@ export class Trackings {
     return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
   }
 
-  /** The safekeepers' lists show a mass loss before any timeline is read. It lasts until its recoveries have ended. */
+  /**
+   * Detects a mass loss from the safekeepers' lists, before any timeline is read. It counts as one until its recoveries
+   * have ended.
+   */
   followScan(suspected: readonly TimelineRecord[], areRecoveriesBusy: boolean): void {
     const count = this.all.size + suspected.filter((record) => !this.all.has(record)).length;
     this.wasMassLossScanned = count > ITEMIZED_COUNT_MAX || (this.wasMassLossScanned && areRecoveriesBusy);
@@ -227,7 +243,10 @@ export function fenceEntry({ term, decidedAtMs, lost }: Fence): FenceEntry {
   };
 }
 
-/** Undefined without one. The next recovery then decides on a new fence, which costs an interruption but no commit. */
+/**
+ * The fence that the status stores, if any. Without one the next recovery raises a new fence, which pauses commits but
+ * loses none.
+ */
 function rememberedFence({ fence }: SafekeeperTimelineStatus): Fence | undefined {
   const term = parseTerm(fence?.term ?? '');
   const decidedAtMs = Date.parse(fence?.decidedAt ?? '');

@@ -7,7 +7,7 @@ import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { isOurs } from './objects.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Gathers what the rules of domain/members/absence.ts ask for.
+// Collects the input for the rules in domain/members/absence.ts.
 
 /** The outcome of a blocked plan when nothing was lost; otherwise undefined. */
 export function outcomeIfAbsent(
@@ -23,7 +23,7 @@ export function outcomeIfAbsent(
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
-  // Any other object has to be deleted by a person.
+  // Only objects that the operator prunes disappear quietly. Any other object has to be deleted by a person.
   const isPruned = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
   if (deletedOn.length === 0 || !isPruned) return undefined;
   const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');
@@ -36,7 +36,7 @@ export function outcomeIfAbsent(
 
 export function isGone(context: ReconcileContext, planned: Planned): boolean {
   const { cluster, record, object } = context;
-  // Spares a healthy timeline the rest.
+  // A shortcut for the usual case: some safekeeper has the timeline.
   if (planned.replicas.some(({ status }) => status !== undefined)) return false;
   const { expected, memberIds } = cluster;
   return mayForget(planned, record, {

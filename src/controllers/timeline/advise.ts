@@ -7,7 +7,8 @@ import { areTooManyAway, RELEASE_BRAKE } from '../../domain/recovery/storm-brake
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
-// Plans know no objects. This adds the advice that changes one, and writes all advice into the message.
+// Plans know nothing of Kubernetes objects. This file adds the advice that changes an object, and writes all advice
+// into the message.
 
 export function addressOf(context: ReconcileContext, object = context.object): Address {
   const { cluster, timeline } = context;
@@ -18,7 +19,9 @@ export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address
   return { namespace: metadata.namespace, cluster: spec.clusterRef.name, object: metadata.name };
 }
 
-/** The outcome as people read it. Of a message that is too long the advice stays whole. */
+/**
+ * Appends the advice to the outcome's message. If the message is too long, it is cut, and the advice stays complete.
+ */
 export function withAdvice(outcome: Outcome, address: Address, replicas: readonly Replica[] = []): Outcome {
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return outcome;
   const own = outcome.advice ?? (outcome.kind === 'Wait' ? undefined : aboutObject(outcome.remedy, replicas));
@@ -32,7 +35,7 @@ export function withAdvice(outcome: Outcome, address: Address, replicas: readonl
   return { ...outcome, advice, message };
 }
 
-/** `rescue` is advised only where it would not refuse. */
+/** Advises `rescue --dry-run` instead of `rescue` where that command would refuse. */
 export function unlessRefused({ outcome, verdict }: Judged, hasObject: boolean): Outcome {
   if (outcome.kind !== 'Blocked' || outcome.advice?.action?.kind !== 'Rescue') return outcome;
   if (hasObject && verdict.isRescuable === true) return outcome;
@@ -40,7 +43,7 @@ export function unlessRefused({ outcome, verdict }: Judged, hasObject: boolean):
   return { ...outcome, advice: { ...outcome.advice, text, action: { kind: 'ShowRescue' } } };
 }
 
-/** For an outcome that a setting holds. */
+/** Adds the advice to change a setting, if a setting is what holds the recovery back. */
 export function withSetting(context: ReconcileContext, outcome: Outcome): Outcome {
   if (outcome.kind === 'Wait' && outcome.reason === 'WaitingForCompute' && context.settings.fencing === 'Never')
     return { ...outcome, advice: allowFence(context) };
@@ -61,7 +64,7 @@ export function withSetting(context: ReconcileContext, outcome: Outcome): Outcom
   return areAway ? outcome : { ...outcome, advice: RELEASE_BRAKE };
 }
 
-/** For a timeline with generations, of which too many members are gone for good. */
+/** Advice for a timeline with generations that has no majority without the safekeepers in `spec.replace`. */
 function undoReplacements({ cluster, record }: ReconcileContext): Advice | undefined {
   const { members, isConfigured } = record.memberFacts;
   const gone = members.filter((id) => cluster.spec.replace.has(id));
@@ -79,7 +82,7 @@ export function allowFence(context: ReconcileContext): Advice {
   };
 }
 
-/** Changes the object that the present value comes from. */
+/** The patch that changes a recovery setting: in the timeline if that overrides it, otherwise in the cluster. */
 export function setRecovery({ spec }: ReconcileContext, field: 'mode' | 'fencing', value: string): Action {
   const isOwn = (spec?.recovery[field] ?? value) !== value;
   return { kind: isOwn ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
@@ -97,8 +100,8 @@ function aboutObject(remedy: string | undefined, replicas: readonly Replica[]): 
 /** Makes the patch invalid, so that nobody applies it unread. */
 const PLACEHOLDER = 'ID';
 /**
- * The safekeepers that have the timeline, and a placeholder for each that must have lost it: members are an odd number, and
- * usually three. Without the lost one the timeline would count as safe.
+ * The safekeepers that have the timeline, and a placeholder for each that must have lost it: a timeline has an odd
+ * number of members, usually three. If the lost member were left out, the timeline would count as safe.
  */
 function suggestedMembers(replicas: readonly Replica[]): Array<number | string> {
   const members: Array<number | string> = replicas.filter(isWitness).map(({ id }) => Number(id));

@@ -4,7 +4,10 @@ import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Candidate, Slot } from '../recoveries/admission/admission.ts';
 import type { Observed } from './steps.ts';
 
-/** A timeline's claim to a slot for a recovery, during one reconcile. Disposing it returns what was not handed over. */
+/**
+ * A timeline's claim to a slot for a recovery, during one reconcile. Disposing it frees the slot, unless that was
+ * handed over.
+ */
 export class Claim implements Disposable {
   private readonly observed: Observed;
   private slot: Slot | undefined;
@@ -14,12 +17,14 @@ export class Claim implements Disposable {
     this.observed = observed;
   }
 
-  /** Whether it waits for others. Admission enqueues it when its turn comes. */
+  /** Whether the timeline waits for other recoveries. `Admission` enqueues it when its turn comes. */
   get isQueued(): boolean {
     return this.hasQueued;
   }
 
-  /** Takes a slot unless it has the right one, or queues. */
+  /**
+   * Takes a slot for this donor and recipient, unless it has one already. Returns false if the timeline had to queue.
+   */
   enter(planned: Planned, recipient: SafekeeperId): boolean {
     if (this.slot?.recipient === recipient && this.slot.donor === planned.donor) return true;
     this[Symbol.dispose]();
@@ -66,7 +71,7 @@ async function reserveSpace(
     });
 }
 
-/** The space is returned first, because the next recovery with the slot looks for it. */
+/** Joins a slot and reserved space. The space is freed first, because the next recovery that gets the slot needs it. */
 function withSpace(slot: Slot, space: Disposable): Slot {
   return {
     recipient: slot.recipient,

@@ -15,7 +15,10 @@ import { splitTimelineKey, timelineIdOf } from '../state/timeline-keys.ts';
 import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
 
-/** Joins the timeline's record and its objects, which are in the order of their precedence. Undefined when it is gone. */
+/**
+ * Joins the `TimelineRecord` and the timeline's objects, which are sorted by precedence. Undefined if the timeline is
+ * gone.
+ */
 export function contextOf(
   key: ObjectKey,
   cluster: ClusterRuntime,
@@ -33,7 +36,7 @@ export function contextOf(
   const stored = storedStatus(objects);
   const rescue = rescueOf(stored.rescue, stored.internal?.rescue);
   followRescue(record, stored);
-  // Its decision approves all its copies.
+  // The decision on a rescue also approves all its copies.
   const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;
   const tracking = cluster.trackings.of(record, stored, clock);
   const pause = readPause(spec?.paused ?? false, object?.metadata ?? {}, clock.wallTimeMs());
@@ -49,14 +52,17 @@ export function contextOf(
     rescue,
     spec,
     specProblem,
-    // Nobody knows what an invalid spec allows.
+    // Disable recoveries while the spec is invalid, because it is not known what it allows.
     settings: specProblem === undefined ? settings : { ...settings, mode: 'Disabled' },
     paused: describePause(pause, 'timeline') ?? cluster.paused,
     resumesAfterMs: endsAfterMs(pause, clock.wallTimeMs()),
   };
 }
 
-/** Another operator may have finished the rescue. What this one remembers is then of the history that was given up. */
+/**
+ * Adopts the stored baseline if another operator has finished a rescue. What this process remembers is then about the
+ * history that was given up.
+ */
 function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
   if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;
   const baseline = parseBaseline(entry, []);
@@ -84,7 +90,10 @@ function recordOf(
   return record;
 }
 
-/** An unreadable status is written again. A person's new object goes on with the history of the inventory's. */
+/**
+ * The object's status; empty if it is unreadable, so that it is written again. A person's new object inherits the past
+ * recoveries and the fence of the object that the inventory made.
+ */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};
   const parsed = parseTimelineStatus(object);

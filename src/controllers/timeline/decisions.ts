@@ -15,8 +15,9 @@ type Handled = Pick<
 >;
 
 /**
- * Decisions of a person that are still open. Annotations remain on the object, because Git would restore them. So a
- * value that was carried out or refused once must not approve a later loss that looks the same.
+ * A person's decisions that have not been handled yet. Annotations stay on the object, because a GitOps tool would put
+ * them back. So a value that was carried out or refused once is ignored, or it would approve a later loss that looks
+ * the same.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
@@ -30,15 +31,15 @@ export function pendingDecisions({ object, status: before, rescue }: ReconcileCo
   };
 }
 
-/** The value with which `restore` may give up WAL of this timeline now. */
+/** The id of the decision that lets `restore` give up WAL of this timeline now. */
 export function decisionInForce(context: ReconcileContext): string | undefined {
   const { rescue } = context;
   return rescue !== undefined && replacesReplicas(rescue) ? acceptanceOf(rescue) : pendingDecisions(context).forced;
 }
 
 /**
- * The object's own status, with the decisions that must not count. Git and backup tools restore annotations without the
- * status that says they were handled. No proposal was shown for such an object yet, so its values are old ones.
+ * Marks the annotations of an object without a status as handled. Git and backup tools restore annotations without the
+ * status that says they were handled. No proposal was shown for such an object yet, so its values must be old.
  */
 export function withOldDecisions(
   object: SafekeeperTimeline,
@@ -61,10 +62,11 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // When it still waits for a person although there is a value, that value was refused.
+  // If the plan still waits for a decision, any value in the annotation was refused.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // `restore` carries out a forced recovery of a sealed replica, which shows in no entry of the status.
+  // A forced recovery of a sealed replica is done by `restore`, and leaves no entry in the status. So it counts as
+  // handled once a quorum is back.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);
@@ -73,7 +75,7 @@ export function handledDecisions(
   return {
     lastHandledApprove: handled(annotations.approve, before.lastHandledApprove),
     lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor, hasQuorum),
-    // It stays without the annotation, because the id of the next plan depends on it.
+    // This value is kept after the annotation is removed, because the id of the next plan depends on it.
     lastHandledRescue:
       rescuing?.handled ??
       (plan?.kind === 'Settled' ? annotationOf(object, annotations.rescue) : undefined) ??

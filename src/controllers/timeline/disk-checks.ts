@@ -6,12 +6,16 @@ import { isReconcileRequested } from './decisions.ts';
 import { recheckDamage, scrub } from './scrub.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Replicas whose WAL is gone although their safekeepers respond would count as redundancy until a recovery needs them.
+// Periodic checks of WAL files. Without them, a replica whose WAL is gone would count as redundancy until a recovery
+// needs it.
 
-/** Each check has the safekeepers download a segment, and keep it for a while. */
+/**
+ * How often offloaded WAL is checked. That is rare, because each check makes the safekeepers download a segment and
+ * keep it for a while.
+ */
 export const OFFLOADED_INTERVAL_MS = 7 * 24 * 60 * 60_000;
 
-/** Reads a little WAL if it is the timeline's `fileRound`, and checks known damage again from time to time. */
+/** Samples the replicas' WAL files if `fileRound` is set, and checks known damage again from time to time. */
 export async function checkDisks(
   context: ReconcileContext,
   observation: Observation,
@@ -41,7 +45,8 @@ export async function checkDisks(
     disks.note(id, observation, isFinal ? files : await recheckDamage(context, observation, id, damage, signal));
   };
   await Promise.all([...observation.values()].map(check));
-  // Each further request would block a thread of a safekeeper whose disk hangs.
+  // Compare the WAL only if all disks have responded. Each further request would block a thread of a safekeeper whose
+  // disk hangs.
   const haveAllResponded = respondedCount === answersOf(observation).length;
   if (fileRound !== undefined && haveAllResponded) await scrub(context, observation, fileRound, signal);
   clearDamageMarks(context, observation);
@@ -49,8 +54,9 @@ export async function checkDisks(
 }
 
 /**
- * A member with wrong bytes counts as a witness while another one is worse off: the copy compares them anyway. And a
- * person can end the doubt about an uploaded segment.
+ * Clears the mark of a member with wrong bytes in two cases. While another member is worse off, it is needed as a
+ * witness, and the copy compares the witnesses anyway. And a person can end the doubt about an uploaded segment by
+ * requesting a reconcile.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;
@@ -64,7 +70,10 @@ function clearDamageMarks(context: ReconcileContext, observation: Observation): 
   }
 }
 
-/** Every timeline has its own time in each interval, which restarts of the operator do not move. */
+/**
+ * Whether the timeline's offloaded WAL is due for a check. The time within the interval derives from its id, so
+ * restarts of the operator do not move it.
+ */
 function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext): boolean {
   if (tracking.rereadsOffloadedAtMs !== undefined) return clock.monotonicMs() >= tracking.rereadsOffloadedAtMs;
   const share = Number.parseInt(timeline.timelineId.slice(-8), 16) / 2 ** 32;

@@ -9,7 +9,7 @@ import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
-/** Age up to which the reads of a recovery serve the next reconcile; a new read may take as long. */
+/** The next reconcile reuses the reads of a recovery up to this age. A new read may take just as long. */
 const READS_AGE_MAX_MS = 2_000;
 
 /** Reads of a successful recovery, if they are complete, so that many healed timelines are not read twice. */
@@ -21,9 +21,10 @@ export function lastReads(
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
-  // The peers were read before the copy, and the recipient after it: they would seem to lack what it has got since.
+  // Do not reuse them if WAL has grown: the peers were read before the copy and the recipient after it, so the peers
+  // would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
-  // Positions that are older than the recorded ones would seem to have gone back.
+  // Do not reuse reads from before the last verdict, or the positions would seem to have gone back.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
 }
@@ -55,15 +56,16 @@ export function takeRecoveryResult({
     case 'Discarded':
     case 'Failed': {
       if (result.kind === 'Failed' && result.promised !== undefined) {
-        // So a replica that came back with less is no witness before it has caught up.
+        // Remember the position that the copy should have reached, so that the replica is no witness until it has
+        // caught up.
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
       if (result.kind === 'Failed' && result.reason === 'TimelineDeleted')
         record.learnDeletion([recipient], 'Safekeeper');
-      // The cause may be on the donor's disk.
+      // Check the disks again, because the cause may be on the donor's.
       tracking.disks.expire();
-      // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.
+      // A discarded plan gets a backoff too: the cause may repeat, and each new fence raises the terms.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({
@@ -75,7 +77,7 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // It keeps its evidence about disks, and queues again.
+    // The timeline keeps its evidence about disks, and queues again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

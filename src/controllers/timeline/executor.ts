@@ -45,7 +45,10 @@ export interface ExecutorOptions {
   readonly signal: AbortSignal;
 }
 
-/** The third step of a reconcile. Nothing else changes a timeline, or asks whether that is allowed. */
+/**
+ * The third step of a reconcile: it carries out the plan. No other code changes a timeline, or checks whether that is
+ * allowed.
+ */
 export class Executor {
   private readonly options: ExecutorOptions;
   private readonly rescuer: Rescuer;
@@ -76,7 +79,10 @@ export class Executor {
     if (veto === 'RecoveryDisabled') task?.cancel(new Failure(veto, 'recovery was disabled'));
   }
 
-  /** A rescue takes the place of the ordinary plan, except while that copies a survivor. */
+  /**
+   * Advances a rescue if one is under way, and otherwise follows the ordinary plan. A rescue that copies a survivor
+   * uses the ordinary plan for that.
+   */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
     const rescued = await this.rescuer.advance(observed, decision, signal);
     if (rescued !== undefined) return rescued;
@@ -100,9 +106,9 @@ export class Executor {
       migration === undefined || migrations === undefined
         ? undefined
         : { migration, migrations, laggards: laggardsOf(migration, planned.replicas) };
-    // Otherwise it would keep its place in the queue, in which others wait for their turn.
+    // Leave the queue of migrations, or the timeline would keep a place that others wait for.
     if (wanted === undefined) migrations?.withdraw(key);
-    // Recoveries wait meanwhile, because the storage controller has the new members copy the timeline itself.
+    // No recovery runs during a migration, because the storage controller makes the new members copy the timeline.
     const acted: Acted =
       wanted?.migrations.isRunning(key) === true
         ? { planned, held: 'Migrating' }
@@ -111,7 +117,10 @@ export class Executor {
     return { ...acted, wanted };
   }
 
-  /** Call `start` once the status is written, which fails when the object has changed meanwhile. Otherwise the work is dropped. */
+  /**
+   * Holds a pull or a migration back until the status shows it. Call `start` after the status write, which fails if the
+   * object has changed meanwhile. Disposing without `start` drops the work.
+   */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
       if (pending === undefined || this.veto(pending.kind, context) !== undefined) return;
@@ -131,7 +140,7 @@ export class Executor {
     });
   }
 
-  /** A migration that gets its turn, or a recovery, ends the list. */
+  /** Runs the actions in order, and stops at a recovery or at a migration that gets its turn. */
   private async run(
     observed: Observed,
     { input, planned, actions }: Decision,
@@ -167,7 +176,10 @@ export class Executor {
     return { planned };
   }
 
-  /** Checks of disks are costly, so an automatic recovery first queues for them. A proposal needs no slot. */
+  /**
+   * Completes the plan with checks of disks, and prepares the recovery. The checks are costly, so an automatic recovery
+   * takes a slot first. A proposal needs no slot.
+   */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);
     using claim = new Claim(observed);
@@ -200,7 +212,7 @@ export class Executor {
   ): NonNullable<Acted['pending']> {
     const { log, current, random, isLeading, metrics, enqueue, signal } = this.options;
     const { key, cluster, tracking, object, spec, settings, clock } = observed;
-    // The cluster's state changes with its object.
+    // Copy the cluster's current values, because the runtime changes with its object.
     const basis = { object, spec, cluster: { key: cluster.key, uid: cluster.uid, spec: cluster.spec } };
     const isUnannounced = needsNoAnnouncement(observed, intent);
     const isShown = ({ status }: SafekeeperTimeline) =>
@@ -247,8 +259,9 @@ export class Executor {
 }
 
 /**
- * In a mass loss a status write costs more than most copies. A restarted operator needs the status to reuse a fence that has
- * interrupted a compute, to continue a backoff, and to know which decisions were used.
+ * Whether a recovery may start without a status write, which in a mass loss costs more than most copies. The write is
+ * needed only where a restarted operator must reuse a fence that has interrupted a compute, continue a backoff, or know
+ * which decisions were used.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,
@@ -258,7 +271,7 @@ function needsNoAnnouncement(
   return cluster.trackings.isMassLoss && isRoutine && !answersOf(observation).some(isConnected);
 }
 
-/** The copy would be on a safekeeper that is no longer a member, or outlive its timeline. */
+/** Cancels a recovery whose recipient is no longer a member, or whose timeline was deleted. */
 function cancelIfObsolete(task: RecoveryTask, { plan, members }: Planned): void {
   const { recipient } = task.intent;
   if (members?.all.includes(recipient) === false)
@@ -288,7 +301,7 @@ function engineOf(context: ReconcileContext): RecoveryEngine {
     readOwnership: async (id, signal) => {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
-      // It cannot say so any more once the tenant is detached.
+      // Remember the deletion, because the storage controller can no longer report it once the tenant is detached.
       if (answer === 'Deleted') record.learnDeletion([id], 'Controller');
       return answer;
     },

@@ -16,11 +16,15 @@ import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
- * The storage controller goes on deleting what a replaced safekeeper did not give up. When that one returns, this takes up
- * to 14 s, and would also delete a timeline that has come back to it, with its WAL in remote storage.
+ * How long a safekeeper must have been back before it gets a timeline. When a replaced safekeeper returns, the storage
+ * controller deletes the replicas that it did not give up. That takes up to 14 s, and would also delete a timeline that
+ * has just moved back there, with its WAL in remote storage.
  */
 const DELETIONS_MS = 30_000;
-/** Only a person removes a safekeeper from the list. A missing pod may return. */
+/**
+ * Whether a migration may go on without this safekeeper: a person has replaced it, or removed it from
+ * `spec.safekeepers`. A missing pod does not count, because it may return.
+ */
 export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: ClusterRuntime): boolean {
   return spec.replace.has(id) || (spec.source.kind === 'static' && !safekeepers.has(id));
 }
@@ -47,7 +51,7 @@ export async function takeMigrationTurn(
   return objection === undefined;
 }
 
-/** The request lasts only while all safekeepers respond that have to give the timeline up. */
+/** Starts the migration. It is cancelled if a safekeeper that has to give the timeline up stops responding. */
 export function startMigration(
   { key, cluster, timeline }: ReconcileContext,
   { migration, migrations }: WantedMigration,
@@ -59,8 +63,9 @@ export function startMigration(
 }
 
 /**
- * A storage controller that was broken off would later delete these replicas in a way that also removes the timeline's WAL
- * from remote storage. Of a timeline that is already gone it removes nothing. Throws only the signal's reason.
+ * Deletes replicas that are left over from a migration. Otherwise an interrupted storage controller would delete them
+ * later, in a way that also removes the timeline's WAL from remote storage. It removes nothing if the replica is gone
+ * already. Throws only the signal's reason.
  */
 export async function exclude(
   { cluster, timeline }: ReconcileContext,
@@ -90,7 +95,7 @@ async function isReachable(
 ): Promise<boolean> {
   if (safekeeper === undefined) return false;
   try {
-    // Its address may belong to another one by now.
+    // Compare the id, because the address may belong to another safekeeper by now.
     return (await safekeeper.identity.get(signal)).id === safekeeper.id;
   } catch (error) {
     signal.throwIfAborted();
@@ -99,8 +104,8 @@ async function isReachable(
 }
 
 /**
- * Why the new safekeeper cannot take the timeline now. A change that begins all the same goes no further than the joint
- * configuration, in which every commit depends on that safekeeper, too; and a full disk would stop its healthy timelines.
+ * Why the new safekeeper cannot take the timeline now. A change that began anyway would get stuck in the joint
+ * configuration, where every commit also depends on that safekeeper. And a full disk would stop its healthy timelines.
  */
 async function migrationBlocker(
   { cluster, observation, clock }: Observed,

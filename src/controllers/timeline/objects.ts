@@ -29,7 +29,7 @@ export interface ObjectsOptions {
 }
 
 const KEPT_AFTER_HEALING_MS = 24 * 60 * 60_000;
-/** A deleted timeline's object stays for so many more scans. */
+/** How many more scans a deleted timeline's object stays. */
 const CONFIRMING_SCANS = 2;
 
 const ACTIVE: readonly ConditionType[] = ['Reconciling', 'Stalled', 'Paused'];
@@ -48,7 +48,10 @@ export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>,
   return needsAttention || isMoving || (inventory.timelines === 'All' && memberFacts.holders.length > 0);
 }
 
-/** An object and events for each of thousands of timelines would take longer than their recoveries, and tell nobody more. */
+/**
+ * Whether the timeline is a routine part of a mass loss, and so gets no object and no events. For thousands of
+ * timelines those would take longer than the recoveries, and add no information.
+ */
 export function isPartOfMassLoss(
   { trackings }: Pick<ClusterRuntime, 'trackings'>,
   { conditions }: TimelineVerdict,
@@ -67,7 +70,10 @@ export class InventoryObjects {
     this.options = options;
   }
 
-  /** Whether the reconcile that creates the timeline's object is still running, so that it needs no other. */
+  /**
+   * Whether a running reconcile is creating the timeline's object. The watch event for that object then needs no
+   * further reconcile.
+   */
   isCreating(key: ObjectKey): boolean {
     return this.creating.has(key);
   }
@@ -96,7 +102,10 @@ export class InventoryObjects {
     }
   }
 
-  /** Removes the timeline's object if it is no longer needed. During a pause nothing may change, and disks may be moved. */
+  /**
+   * Removes the timeline's object if it is no longer needed. That is skipped during a pause, when nothing may change
+   * and people may be moving disks.
+   */
   async prune(context: ReconcileContext, { isGone, waitedMs, outcome }: Judged, signal: AbortSignal): Promise<void> {
     const { cluster, object } = context;
     const { prune, intervalMs } = cluster.spec.inventory;
@@ -108,7 +117,10 @@ export class InventoryObjects {
     if (isOver) await this.remove(object, cluster, signal);
   }
 
-  /** Only our own, and only the version that was judged: a changed object is judged again. */
+  /**
+   * Deletes the object if the inventory made it, and only in the version that was judged. A changed object is judged
+   * again.
+   */
   async remove(object: SafekeeperTimeline, cluster: ClusterRuntime, signal: AbortSignal): Promise<void> {
     const { client, log } = this.options;
     const { namespace, name, uid = '', resourceVersion = '' } = object.metadata;
@@ -125,8 +137,8 @@ export class InventoryObjects {
 }
 
 /**
- * Checks label and owner, because anybody can copy a label. Backup tools restore objects without owners; for those the
- * name must be the one that the inventory gives.
+ * Whether this cluster's inventory made the object. It checks label and owner, because anybody can copy a label. Backup
+ * tools restore objects without owners; those must have the name that the inventory would give them.
  */
 export function isOurs(
   { metadata, spec }: SafekeeperTimeline,
@@ -140,7 +152,7 @@ export function isOurs(
     : owners.some((owner) => owner.uid === uid);
 }
 
-/** An object stays while it has a person's settings. */
+/** Whether the object of a healed timeline may be removed. It stays while it has a person's settings. */
 function isPastRetention({ cluster, record, object, status, paused, clock }: ReconcileContext): boolean {
   if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster, record)) return false;
   if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;

@@ -13,7 +13,7 @@ import type { Acted, ReconcileContext } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
 
-/** What people are told of a reconcile. It has ended in the same way for `waitedMs`. */
+/** The outcome of a reconcile, as people are told it. `waitedMs` is how long reconciles have ended in the same way. */
 export function outcomeOf(context: ReconcileContext, acted: Acted, waitedMs: number): Outcome {
   const {
     tracking: { task },
@@ -28,7 +28,7 @@ export function outcomeOf(context: ReconcileContext, acted: Acted, waitedMs: num
   if (acted.rescuing?.retired !== undefined) return { kind: 'Retired', message: acted.rescuing.retired };
   if (task !== undefined) return underWay(task);
   if (wanted === undefined) return outcomeOfPlan(context, acted, waitedMs);
-  // A timeline that lacks nothing stays Ready.
+  // A migrating timeline that has all its replicas stays Ready.
   if (held === 'Migrating') return plan.kind === 'Settled' ? plan : waitForMigration(context, wanted);
   return beforeMigration(context, wanted, outcomeOfPlan(context, acted, waitedMs));
 }
@@ -59,7 +59,7 @@ function outcomeOfPlan(
     case 'Pull':
       return queued(plan.intent.recipient, held);
     case 'Inspect': {
-      // A hollow replica is dangerous, even while nothing is done about it.
+      // Report a hollow replica even while its recovery waits, because its vote can lose commits.
       const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
         return held === 'Uninspected' ? waitForEvidence(context, plan, waitedMs) : queued(plan.space, held);
@@ -86,7 +86,7 @@ function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor'
   return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
 }
 
-/** A member that is not in the cluster will never respond. */
+/** The message for a member that is not in the cluster, and so will never respond. */
 function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readonly Replica[]): string {
   if (isDeclared)
     return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add it to the cluster.`;

@@ -52,12 +52,13 @@ export function memberSources({ cluster, record, spec }: ReconcileContext): Memb
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
-    // A safekeeper without timelines in the last status counts as listed.
+    // A safekeeper that had no timelines in the last status counts as having sent its list.
     unlisted: [...safekeepers.keys()].filter(
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // Only a migration changes a configuration, also while no replica shows it.
+    // `spec.replace` does not apply to a timeline with a configuration, even while no replica shows that. Only a
+    // migration changes its members.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

@@ -4,7 +4,7 @@ import type { Plan } from '../../domain/recovery/plan.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
-/** The wait, in other words if all that the timeline lacks is the safekeeper of a planned restart. */
+/** Marks the wait as planned if the timeline only lacks a safekeeper that is being restarted on purpose. */
 export function unlessPlanned(
   { podWatch }: ClusterRuntime,
   wait: Extract<Plan, { kind: 'Wait' }>,

@@ -22,7 +22,10 @@ export interface TimelineReconcilerOptions
   readonly onChanged: (cluster: ObjectKey, hasLostRedundancy: boolean) => void;
 }
 
-/** Reconciles every timeline, with an object or without. A reconcile is short; recoveries and migrations run beside it. */
+/**
+ * Reconciles every timeline, with or without an object. A reconcile is short; recoveries and migrations run in the
+ * background.
+ */
 export class TimelineReconciler {
   readonly executor: Executor;
   readonly unmanaged: UnmanagedObjects;
@@ -43,7 +46,7 @@ export class TimelineReconciler {
     return delayMs === Infinity ? { kind: 'Done' } : { kind: 'RequeueAfter', delayMs };
   };
 
-  /** Returns the time in ms until the next one. */
+  /** Returns the time in ms until the next reconcile. */
   private async reconcileTimeline(key: ObjectKey, cluster: ClusterRuntime, signal: AbortSignal): Promise<number> {
     const {
       executor,
@@ -69,7 +72,7 @@ export class TimelineReconciler {
     return nextReconcileMs(context, judged);
   }
 
-  /** Has the cluster summed up again, if the record is another when this is disposed. */
+  /** When the result is disposed, it requests an update of the cluster's status if the `TimelineRecord` has changed. */
   private announceChanges({ key, timelines }: ClusterRuntime, name: string): Disposable {
     const read = () => {
       const record = timelines.get(name);
@@ -95,7 +98,7 @@ export class TimelineReconciler {
       `${object === undefined ? `timeline ${name}` : 'this timeline'} is not healed`,
     );
     const problem = { kind: 'Problem', reason: 'InternalError', message } as const;
-    // Statuses may be what the API server refuses.
+    // Fall back to an event, because the API server may be refusing status writes.
     const isReported =
       object !== undefined &&
       (await this.reporter.reportUnread(object, problem, signal).then(

@@ -17,17 +17,23 @@ import { adviseAgainst } from '../../protection/disruptions/restart-advice.ts';
 import { allowFence } from './advise.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
-/** From so many failures in a row on, waiting is unlikely to help. */
+/** After this many failed restarts in a row, waiting is unlikely to help. */
 const FAILURES_MAX = 3;
 
 type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
-/** Whether `restore`, which has the cluster's setting, would get no copy, or should not by the timeline's. */
+/**
+ * Whether `fencing: Never` forbids the repair. With the cluster's setting `restore` would refuse to copy, and with the
+ * timeline's it should not be asked to.
+ */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
-/** Whether nobody may restart the pod, or a restart has left the seal in place and the operator's next one is not due. */
+/**
+ * Whether waiting for a restart is useless: nobody may restart the pod, or the last restart left the seal in place and
+ * the operator's next one is not due.
+ */
 export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): boolean {
   const { cluster, record, timeline, settings, clock } = context;
   const { failure, obstacles, refusals } = cluster.repairOutlooks.of(id);
@@ -41,8 +47,8 @@ export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): bo
 }
 
 /**
- * The plan of a timeline with a bad replica advises a person, because it knows nothing of pods. This says instead whether the
- * operator restarts the pod, when, and what came of the last time.
+ * Replaces the plan's advice for a bad replica, which is meant for a person because plans know nothing of pods. The
+ * result says whether and when the operator restarts the pod, and how the last restart ended.
  */
 export function withRepair(
   context: ReconcileContext,
@@ -81,8 +87,10 @@ function withRestart(context: ReconcileContext, id: SafekeeperId, outcome: Troub
 }
 
 /**
- * Level witnesses outvote the hollow replica, so one of them can restart for the other timeline. Only a compute levels them, but an
- * ordinary one could be elected by the hollow replica and the witness that lags. A shorter list would also lower its quorum.
+ * Advice for a deadlock of two repairs. If the witnesses have the same WAL, they outvote the hollow replica, so one of
+ * them can restart for the other timeline. Only a compute can bring them to the same WAL. But an ordinary one could be
+ * elected by the hollow replica and the lagging witness, so it must not reach the hollow one. Leaving that out of its
+ * list would lower its quorum, hence the closed port.
  */
 function levelWitnesses(
   { cluster }: ReconcileContext,
@@ -104,7 +112,10 @@ function levelWitnesses(
   };
 }
 
-/** Only a person knows why a seal is not the operator's, or when to release the brake. */
+/**
+ * Whether the operator restarts the pod by itself. It leaves an unmanaged seal to a person, and other bad replicas too
+ * while the storm brake is on.
+ */
 function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
   const { protection, recovery } = context.cluster.spec;
   if (protection?.injectRestore !== true || recovery.mode !== 'Automatic') return false;
@@ -149,7 +160,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
     : { ...outcome, isRepairing: true, message, advice };
 }
 
-/** Undefined unless it was for the same trouble. */
+/** The safekeeper's last repair; undefined unless it was for the same problem. */
 function lastRepair(
   { cluster, record }: ReconcileContext,
   id: SafekeeperId,
@@ -160,7 +171,10 @@ function lastRepair(
   return isSameTrouble(backoff, { timelines: [record.name.key], cause: reason }) ? backoff : undefined;
 }
 
-/** A restart that the gate allows, or what has to happen before. Without pods the plan's own advice holds. */
+/**
+ * Advice for a person: restart the pod if that is allowed, or else what has to happen first. For safekeepers without
+ * pods it is the plan's own advice.
+ */
 export function byPerson(
   { cluster }: ReconcileContext,
   id: SafekeeperId,
@@ -180,7 +194,7 @@ export function byPerson(
   };
 }
 
-/** The plan's own advice, if the safekeeper may stop, and only no new pod would do the work. */
+/** The plan's own advice for work by hand, if the safekeeper may stop but a new pod would not repair it. */
 function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advice | undefined {
   const [first] = refusals;
   const mayStop = refusals.every(allowsWorkByHand);
@@ -190,8 +204,9 @@ function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advic
 }
 
 /**
- * What has to happen before a person may stop these safekeepers for work by hand. A rescue may pause commits, but lose no disk.
- * The others may be unable to spare a disk until the rescue has ended, so `inPlace` says how to do the work in the same pod.
+ * What has to happen before a person may stop these safekeepers for work by hand. During a rescue, commits may pause,
+ * but no disk may be lost. If a pod's disk would be deleted with it and is needed until the rescue ends, `inPlace` says
+ * how to do the work in the same pod.
  */
 export function beforeStop(
   { cluster }: ReconcileContext,

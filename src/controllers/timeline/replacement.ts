@@ -15,7 +15,7 @@ type Replaced = Pick<MemberFacts, 'replaced' | 'hasMoved' | 'computeHasList'>;
 
 const NONE: Replaced = { replaced: [], hasMoved: false, computeHasList: false };
 
-/** Which members were replaced, and how far that has come. */
+/** Which members were replaced, and how far the replacement has got. */
 export function learnReplacement(context: ReconcileContext, { members, replicas }: Planned): Replaced {
   const { replaced, hasMoved, computeHasList, isConfigured } = context.record.memberFacts;
   const before = { replaced, hasMoved, computeHasList };
@@ -35,7 +35,10 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
   };
 }
 
-/** The same for a timeline whose members the storage controller changes, from the moment when that is wanted. */
+/**
+ * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as soon
+ * as the spec asks for its move.
+ */
 function learnMigration(
   { key, record, cluster: { spec, migrations } }: ReconcileContext,
   members: Members,
@@ -48,7 +51,7 @@ function learnMigration(
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
-  // What is no longer wanted stays until the storage controller has finished it, or taken it back.
+  // A move that the spec no longer asks for stays listed until the storage controller has finished or aborted it.
   const undone = members.sets.length > 1 || !isTold ? begun.filter((id) => !moves.has(id)) : [];
   const replaced = sortedIds([...leaving, ...undone]);
   const hasMoved = replaced.every((id) => !current.includes(id));
@@ -56,8 +59,8 @@ function learnMigration(
 }
 
 /**
- * Safekeepers whose migration has begun. A former operator may not have stored that: where a successor has taken a place
- * unseen, the storage controller is asked once more, so that computes are told.
+ * Safekeepers whose migration has begun. An earlier operator may not have stored that. So if a successor has taken a
+ * place unnoticed, the storage controller is asked once more, which makes it tell the computes.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
@@ -96,8 +99,9 @@ export function replacementEntry(
 }
 
 /**
- * The list for the compute, with the addresses that safekeepers advertise. One that is still unknown, because only
- * safekeepers with a compute advertise theirs, is derived if the others follow a rule, and otherwise left to a person.
+ * The value of `neon.safekeepers` for the compute, from the addresses that safekeepers advertise. Only safekeepers with
+ * a compute advertise theirs. A missing address is derived if all others are the safekeeper's host with the same port;
+ * otherwise a person has to fill in a placeholder.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

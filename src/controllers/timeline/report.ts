@@ -30,7 +30,9 @@ import type { Tracking } from '../state/tracking.ts';
 
 export interface ReporterOptions {
   readonly statusWriter: Pick<StatusWriter<SafekeeperTimelineStatus, SafekeeperTimeline>, 'write'>;
-  /** Leaves out what the CRD on the API server does not know, which would be news every time. */
+  /**
+   * Removes fields that the CRD on the API server does not know. Otherwise the status would look changed every time.
+   */
   readonly storable: (status: SafekeeperTimelineStatus) => SafekeeperTimelineStatus;
   readonly inventory: InventoryObjects;
   readonly clusterObject: (key: ObjectKey) => SafekeeperCluster | undefined;
@@ -40,7 +42,10 @@ export interface ReporterOptions {
   readonly log: Logger;
 }
 
-/** A refused status is offered again soon, because the one that people see is outdated, but about one a second. */
+/**
+ * When a refused status is written again: soon, because people see an outdated one, but only about one a second for the
+ * whole cluster.
+ */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
 /** What events depend on. */
@@ -51,7 +56,10 @@ interface Reported {
   readonly proposal?: { readonly id: string } | undefined;
 }
 
-/** The last step of a reconcile: one status write when there is news, and an event and a log line when the outcome has changed. */
+/**
+ * The last step of a reconcile: it writes the status if that has changed, and sends an event and a log line if the
+ * outcome has.
+ */
 export class Reporter {
   private readonly options: ReporterOptions;
 
@@ -69,7 +77,7 @@ export class Reporter {
     );
     if (object === undefined) this.reportOnCluster(context, judged, outcome);
     else await this.reportOnObject(context, object, judged, outcome, signal);
-    // Only after the write, because the next reconcile repeats a failed one.
+    // Mark it only after the write, so that the next reconcile repeats a write that has failed.
     context.tracking.markReported();
     await inventory.prune(context, judged, signal);
   }
@@ -138,7 +146,10 @@ export class Reporter {
       : needsStatusUpdate(before, storable(status), isTransientProgress(judged));
   }
 
-  /** A missing permission, or an admission webhook that is down, must not stop a recovery. */
+  /**
+   * Writes the status. If that is refused, it is kept in memory: a missing permission, or an admission webhook that is
+   * down, must not stop a recovery.
+   */
   private async write(
     { cluster, tracking }: ReconcileContext,
     object: SafekeeperTimeline,
@@ -168,7 +179,7 @@ export class Reporter {
     this.announce(about, correlation(context), events, `Timeline ${record.name.key}: `);
   }
 
-  /** Without an object only the log and the metrics get the news. */
+  /** Sends the events. Without an object they are only logged and counted. */
   private announce(
     object: KubeObject | undefined,
     fields: object,
@@ -208,7 +219,7 @@ function newEvents(
   ];
 }
 
-/** Whether this response will be the same next time. A busy API server or a newer version of the object is no refusal. */
+/** Whether the API server would refuse the write again. Throttling and a conflict with a newer version do not count. */
 function isRefusal(error: unknown): boolean {
   if (!(error instanceof KubeApiError)) return false;
   return [400, 403, 413, 422].includes(error.code) || (error.code === 500 && error.message.includes('webhook'));

@@ -5,19 +5,23 @@ import { isConnected } from '../../domain/recovery/fence.ts';
 import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
-/** While something changes. */
+/** The interval between reconciles while something is in progress. */
 export const PROGRESS_INTERVAL_MS = 5_000;
-/** While only a person can change anything, or an event will follow. */
+/** The interval while only a person can change anything, or something else will enqueue the timeline. */
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
-/** Maintenance waits for a member that the compute has not reached yet. */
+/**
+ * The shortest interval while the compute has not reached a member. It is short, because maintenance waits for that.
+ */
 const DETACHED_MS_MIN = 2_000;
-/** How soon a compute is looked for that uses the new list of safekeepers. */
+/** The shortest interval for checking whether the compute uses the new list of safekeepers. */
 const NEW_LIST_MS_MIN = 60_000;
-/** Of many timelines that only wait, 50 a second are read. */
+/** Intervals grow by this for each timeline, so that at most 50 waiting timelines are read a second. */
 const POLL_MS_EACH = 20;
 
-/** Most of many timelines that queue together are restored before a status that says so would be useful. */
+/**
+ * The status `Queued` is written only after this time. Of many timelines that queue together, most are restored sooner.
+ */
 const QUEUE_UNREPORTED_MS = 20_000;
 
 /** Whether the next reconcile will soon report the same progress, so that this one need not. */
@@ -26,8 +30,8 @@ export function isTransientProgress({ held, waitedMs }: Judged): boolean {
 }
 
 /**
- * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention gives its tracking up,
- * and is left to the schedule.
+ * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention loses its
+ * `Tracking`, and is left to the periodic checks.
  */
 export function nextReconcileMs(context: ReconcileContext, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = context;
@@ -67,7 +71,10 @@ function pollAfterMs({ cluster, clock }: ReconcileContext, judged: Judged, isBus
   return Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, clock.monotonicMs())));
 }
 
-/** Undefined unless the timeline only waits for its recovery in a mass loss, and has no reason to go before others. */
+/**
+ * The delay for a timeline that goes into the `Backlog`: one that only waits for its recovery in a mass loss, and is
+ * not urgent. Undefined for any other.
+ */
 function backlogDelayMs(
   { cluster, rescue, clock }: ReconcileContext,
   { outcome, held, planned: { replicas } }: Judged,
@@ -80,7 +87,10 @@ function backlogDelayMs(
   return isInGracePeriod ? Math.max(AGAIN_MS_MIN, outcome.untilMs - clock.monotonicMs()) : undefined;
 }
 
-/** Time in ms for which a reconcile would only refresh the status. Scans and the queue's turn do not wait for it. */
+/**
+ * Time in ms during which a reconcile would only refresh the status. A scan or a free slot still enqueues the timeline
+ * sooner.
+ */
 function idleForMs(outcome: Outcome, nowMs: number): number {
   if (outcome.kind === 'Queued') return Infinity;
   return outcome.kind === 'Wait' && outcome.reason === 'GracePeriod' ? outcome.untilMs - nowMs : 0;
@@ -92,17 +102,18 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      // A backoff is shorter only while commits wait.
+      // A backoff has no minimum, because it is very short while commits wait.
       const waitMs = Math.max(
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
       );
       if (outcome.reason === 'Migrating' || outcome.reason === 'Rescuing') return waitMs;
-      // Skips a read shortly before the decisive one, because many timelines may wait for the same time.
+      // Skip a read that would come shortly before the wait ends, because many timelines may wait for the same time.
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // A compute may be refilling it, so people must not be asked to stop the safekeeper.
+      // Check a hollow replica often: a compute may be refilling it, and people must not be asked to stop the
+      // safekeeper then.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':

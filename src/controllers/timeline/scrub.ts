@@ -12,15 +12,15 @@ import type { ReconcileContext } from './steps.ts';
 
 type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
 
-/** A safekeeper hashes as many in about half a second. */
+/** The most segments that one round compares. A safekeeper hashes that many in about half a second. */
 const ROUND_SEGMENTS_MAX = 16;
-/** The timeline's reconcile waits meanwhile. */
+/** Limits a comparison, because the timeline's reconcile waits for it. */
 const TIMEOUT_MS = 20_000;
 
 /**
- * Compares some segments between the members, other ones in each round, and marks members with wrong bytes as damaged.
- * These still know how far their log goes, and `restore` takes each record from one that has it intact. So enough stay
- * witnesses for a repair, and are marked after it.
+ * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as
+ * damaged. It marks only as many as leave enough witnesses for a repair, and the rest after that. That is safe: they
+ * still know how far their log goes, and `restore` takes each WAL record from a member that has it intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -48,8 +48,8 @@ export async function scrub(
 }
 
 /**
- * What is left of known damage when a member's files look complete again. They also do once the bad segment is uploaded,
- * and then all members read the same object. Undefined without a response.
+ * Checks known damage again when a member's files look complete. That alone proves nothing: they also look complete
+ * once the bad segment is uploaded, and all members then read the same object. Undefined without a response.
  */
 export async function recheckDamage(
   context: ReconcileContext,
@@ -60,11 +60,11 @@ export async function recheckDamage(
 ): Promise<DiskEvidence | undefined> {
   return await withMembers<DiskEvidence>(context, observation, signal, async (members, signal) => {
     const own = members.find((member) => member.id === id);
-    // Offloading uploads the bad bytes, too.
+    // The replica is offloaded. Wrong bytes were uploaded with it, so that damage stays.
     if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
     const { walSegmentSize: size, timelineStartLsn, backupLsn = INVALID_LSN } = own.status;
     const shared = sharedSegments(members);
-    // A restarted operator only knows who was damaged.
+    // Check all shared segments if none is named: a restarted operator knows only which member was damaged.
     const names = damage.segments.length > 0 ? damage.segments : shared.map(({ name }) => name);
     for (const name of names.slice(-ROUND_SEGMENTS_MAX)) {
       const number = parseSegmentFileName(name, size)?.segment;
@@ -86,7 +86,10 @@ export async function recheckDamage(
   });
 }
 
-/** A missing file cannot have been uploaded, but one that was created again can. */
+/**
+ * Whether the segment begins with zeros. A missing file cannot have been uploaded, but one that was created again empty
+ * can.
+ */
 async function hasHole(
   { timeline }: ReconcileContext,
   { client }: ComparedMember,

@@ -3,8 +3,8 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { keyOf } from '../../kube/object.ts';
 
 /**
- * Of several objects for one timeline the first one counts: one made by a person before one of the inventory, then the
- * oldest. Those that are being deleted are left out, because a finalizer may hold them for long.
+ * Sorts a timeline's objects so that the first one counts: a person's before one that the inventory made, then the
+ * oldest. Objects that are being deleted are left out, because a finalizer may hold them for long.
  */
 export function byPrecedence(objects: readonly SafekeeperTimeline[]): SafekeeperTimeline[] {
   const staying = objects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);

@@ -25,8 +25,9 @@ export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
 const CLUSTERS_MAX = 256;
 
 /**
- * Why a recovery must not continue although the caches allow it; undefined when the current objects do, too. A cache
- * may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and deliver nothing.
+ * Checks the objects on the API server, and returns why they forbid a recovery that the caches allow; otherwise
+ * undefined. A cache may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and
+ * deliver nothing.
  */
 export async function findStaleInput(
   { object, spec, cluster }: Basis,

@@ -88,7 +88,7 @@ function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescu
   return branches === '' ? notes : { ...notes, branches };
 }
 
-/** The status of an object whose replicas were not read. All that it remembers stays. */
+/** The status of an object whose replicas were not read. It keeps everything that the previous status remembers. */
 export function buildUnreadStatus(
   object: SafekeeperTimeline,
   outcome: Outcome,
@@ -145,8 +145,8 @@ export function arePositionsOutdated(
 }
 
 /**
- * Whether the status has news. Changes of LSNs, times and wording alone are not written. With `isTransientProgress` neither is a
- * change of progress.
+ * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone have not. With
+ * `isTransientProgress`, changes of progress are ignored too.
  */
 export function needsStatusUpdate(
   before: SafekeeperTimelineStatus,
@@ -160,7 +160,10 @@ export function needsStatusUpdate(
   );
 }
 
-/** Whether a rescue only waits for the restart that its status has announced. Each of its timelines would say so. */
+/**
+ * Whether a rescue only waits for the restart that its status has announced. That is not written, because it would cost
+ * a write for each of the safekeeper's timelines.
+ */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
   after: SafekeeperTimelineStatus,
@@ -183,12 +186,14 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       safekeeperId,
       state,
       generation,
-      // It changes when the clock is set, and tells the next operator which losses came together.
+      // `lostSince` counts, because it changes when the clock is set, and tells the next operator which losses came
+      // together.
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
-    // Its author waits for a response, and no field has an annotation that is still open.
+    // The part of the message about an ignored annotation counts: its author waits for a response, and no other field
+    // shows it.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
@@ -201,13 +206,13 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // A pause ends by itself or by a person; the message says when.
+      // The message of a pause counts, because it says when the pause ends.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];
 }
 
-/** The API server returns fields in another order. */
+/** Sorts the fields, because the API server returns them in another order. */
 function sorted(entry: object = {}): unknown {
   return Object.entries(entry)
     .filter(([, value]) => value !== undefined)
@@ -242,7 +247,10 @@ export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryE
   };
 }
 
-/** The plan shortens the backoff while commits wait. */
+/**
+ * The entry of a failed attempt. It takes the time of the next one from the plan, which shortens the backoff while
+ * commits wait.
+ */
 function failedEntry(failed: FailedRecovery | undefined, plan: Plan): RecoveryEntry | undefined {
   if (failed === undefined) return undefined;
   const { entry, nextAttemptAtMs } = failed;
@@ -279,15 +287,15 @@ export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }
 }
 
 /**
- * Whether a newly read status still belongs to this recovery. Another operator that believes to lead writes its own
- * recovery there, or none when it has finished one.
+ * Whether a newly read status still shows this recovery. Another operator that believes it is the leader writes its own
+ * recovery there, or removes it when it has finished.
  */
 export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task: RecoveryTask): boolean {
   const { recipient, startedAt } = recoveryEntry(task);
   return status?.recovery?.recipient === recipient && status.recovery.startedAt === startedAt;
 }
 
-/** A replica's configuration may have any ids, and the schema allows as many as a cluster's spec. */
+/** Drops ids that the status's schema does not allow, because a replica's configuration may have any. */
 function memberIds(ids: readonly SafekeeperId[]): number[] {
   return ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.memberCountMax);
 }

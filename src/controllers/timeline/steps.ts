@@ -30,11 +30,11 @@ export interface ReconcileContext extends Observer {
   readonly cluster: ClusterRuntime;
   readonly record: TimelineRecord;
   readonly tracking: Readonly<Tracking>;
-  /** It gives settings and people's decisions, and shows the result. */
+  /** The timeline's object, if it has one. It holds settings and people's decisions, and shows the result. */
   readonly object: SafekeeperTimeline | undefined;
-  /** Of the object, as last reported. */
+  /** The object's status, as last reported. */
   readonly status: SafekeeperTimelineStatus;
-  /** The last one that was decided, as far as the API server has stored it. */
+  /** The last rescue that was decided, as far as the API server has stored it. */
   readonly rescue: Rescue | undefined;
   /** Undefined without an object, or with an invalid one. */
   readonly spec: TimelineSpec | undefined;
@@ -70,34 +70,39 @@ export interface WantedMigration {
   readonly laggards: readonly SafekeeperId[];
 }
 
-/** What has become of a rescue, or of the plan for one. */
+/** The state of a rescue, or of the plan for one, after this reconcile. */
 export interface Rescuing {
   readonly entry: RescueEntry | undefined;
   /** Undefined when the stored ones stay. */
   readonly notes?: RescueNotes;
-  /** Undefined unless it is under way. `Preparing`: it will soon need a restart, for which others wait to share it. */
+  /**
+   * Undefined unless the rescue is under way. `Preparing`: it will soon need a restart, and other rescues wait to share
+   * that.
+   */
   readonly stage?: 'Preparing' | 'Running';
   /** The member for whose planned restart it waits. */
   readonly restarting?: SafekeeperId | undefined;
-  /** For the safekeeper that is to be restarted. */
+  /** The seed for the safekeeper that is to be restarted. */
   readonly seed?: Seed | undefined;
-  /** Takes the place of all that is remembered of the replicas. */
+  /** A new baseline, which replaces all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;
-  /** Set if the timeline was given up: why. */
+  /** Why the timeline was given up, if it was. */
   readonly retired?: string | undefined;
-  /** The annotation that has just begun it, or was found to be void. */
+  /** The annotation's value that has just begun the rescue, or was found to be invalid. */
   readonly handled?: string | undefined;
 }
 
-/** What has become of a decision. */
+/** The result of carrying out a decision. */
 export interface Acted {
-  /** With the evidence that was read for it. */
+  /** The plan, updated with the evidence that was read for it. */
   readonly planned: Planned;
   /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper does not respond about its disk. */
   readonly held?: Veto | 'Queued' | 'Uninspected' | 'Migrating' | undefined;
   readonly wanted?: WantedMigration | undefined;
   readonly rescuing?: Rescuing;
-  /** Long work, which starts once the status shows it: a restarted operator must know what it has begun. */
+  /**
+   * A pull or a migration. It starts once the status shows it, because a restarted operator must know what was begun.
+   */
   readonly pending?: {
     readonly kind: 'Pull' | 'Migrate';
     /** The status need not show it before the next reconcile. */
@@ -107,7 +112,7 @@ export interface Acted {
   };
 }
 
-/** A reconcile as the table has recorded it. */
+/** The result of a reconcile, once the table has stored it. */
 export interface Judged extends Acted {
   readonly outcome: Outcome;
   readonly verdict: TimelineVerdict;
@@ -115,11 +120,11 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether nothing of the timeline is left to remember. */
   readonly isGone: boolean;
-  /** Time in ms for which it has been gone, or held for the same reason. */
+  /** Time in ms for which the timeline has been gone, or has waited for the same reason. */
   readonly waitedMs: number;
 }
 
-/** The cluster's storm brake, which a rescue passes. */
+/** The cluster's storm brake, which does not apply during a rescue. */
 export function brakeOf({ cluster, rescue }: ReconcileContext): string | undefined {
   return isUnderWay(rescue) ? undefined : cluster.brake;
 }

@@ -18,12 +18,18 @@ export interface UnmanagedObjectsOptions extends Pick<ReporterOptions, 'clusterO
   readonly signal: AbortSignal;
 }
 
-/** A cluster's status says at once that it is being observed. With 100,000 timelines the list alone takes seconds. */
+/**
+ * How long objects wait for their cluster's first scan before their status says so. With 100,000 timelines the list
+ * alone takes seconds.
+ */
 const FIRST_SCAN_TIMEOUT_MS = 10_000;
 /** Time for the garbage collector to delete the objects of a deleted cluster. */
 const COLLECTION_TIMEOUT_MS = 60_000;
 
-/** Objects that show no timeline: duplicates, those being deleted, and those without a usable cluster. */
+/**
+ * Objects that do not represent a managed timeline: duplicates, those being deleted, and those without a usable
+ * cluster.
+ */
 export class UnmanagedObjects {
   private readonly options: UnmanagedObjectsOptions;
   private readonly reporter: Reporter;
@@ -35,7 +41,7 @@ export class UnmanagedObjects {
     this.reporter = reporter;
   }
 
-  /** Tells each why. Returns the time in ms until they are looked at again. */
+  /** Writes the reason into the status of each such object. Returns the time in ms until they are checked again. */
   async report(key: ObjectKey, signal: AbortSignal): Promise<number> {
     const objects = this.options.objects.byIndex('timeline', key);
     const [leading] = byPrecedence(objects);
@@ -49,8 +55,8 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the first scan of its cluster will enqueue the object. After a start that saves a reconcile of each. If the scan
-   * takes long they are enqueued before, so that their statuses say what they wait for.
+   * Whether the first scan of its cluster will enqueue the object. After a start that saves one reconcile for each
+   * object. If the scan takes long, the objects are enqueued earlier, so that their statuses say what they wait for.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;

@@ -24,12 +24,12 @@ export type ConnectionSettings = CredentialSettings & {
   readonly recovery: Pick<ClusterSpec['recovery'], 'maxPerRecipient'>;
 };
 
-/** Credentials that may be used now. */
+/** Whether a cluster has credentials that may be used now. */
 export type Readiness =
   | { readonly kind: 'Ready'; readonly credentials: Credentials; readonly problem: undefined }
-  /** The references are unreadable now; their last content stays in use. */
+  /** The referenced Secrets or ConfigMaps are unusable now. Their last usable content stays in use. */
   | { readonly kind: 'Outdated'; readonly credentials: Credentials; readonly problem: CredentialProblem }
-  /** The references never had usable content. */
+  /** The referenced Secrets or ConfigMaps never had usable content. */
   | { readonly kind: 'Unusable'; readonly problem: CredentialProblem };
 
 interface Applied {
@@ -132,7 +132,10 @@ export class ClusterConnection implements AsyncDisposable {
     await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   }
 
-  /** Requests do not wait for the API server, which may be away for hours. Only a refused request does. */
+  /**
+   * Returns the last known token without waiting for the API server, which may be away for hours. Only a request whose
+   * token was refused waits for a new read.
+   */
   private tokenSource(select: (credentials: Credentials) => string | undefined): TokenSource {
     const token = () => (this.applied === undefined ? undefined : select(this.applied.credentials));
     return {
@@ -164,13 +167,13 @@ export class ClusterConnection implements AsyncDisposable {
     if (applied === undefined) return;
     using deadline = startDeadline(limits.probeTimeoutMs, 'reading credentials', this.closing.signal);
     const readiness = await this.read(applied.settings, deadline.signal);
-    // A spec that arrived meanwhile has brought its own credentials.
+    // Do not apply the result if the spec has changed meanwhile: the new spec has brought its own credentials.
     if (readiness.kind !== 'Unusable' && this.applied === applied) this.apply(applied.settings, readiness.credentials);
   }
 }
 
 const PROBE_CONNECTIONS = 8;
-/** More than there are migrations, which may take a minute each. */
+/** More connections than concurrent migrations, each of which may hold one for a minute. */
 const CONTROLLER_CONNECTIONS = 12;
 
 function sameReferences(a: CredentialSettings | undefined, b: CredentialSettings): boolean {
@@ -181,7 +184,7 @@ function referenceKey({ tokenSecretRef, tls, storageController, pageservers }: C
   return JSON.stringify([tokenSecretRef, tls, storageController?.tokenSecretRef, pageservers?.tokenSecretRef]);
 }
 
-/** Everything that connections depend on. */
+/** All settings whose change requires new connections. */
 function poolKey({ settings, credentials }: Applied): string {
   return JSON.stringify([credentials.tls, settings.tls?.serverName, settings.recovery.maxPerRecipient]);
 }

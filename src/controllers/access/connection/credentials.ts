@@ -73,7 +73,7 @@ export async function readCredentials(
   }
 }
 
-/** Stops the reading with a problem for people. */
+/** A problem with a reference that a person has to solve. It ends the reading. */
 class CredentialError extends Failure {
   constructor({ path }: Reference, problem: string) {
     super('CredentialsInvalid', `${path}: ${problem}`, { retry: 'after-change' });
@@ -155,7 +155,7 @@ async function readObject(
         `the operator may not read ${what}. Give it permission to get ${resource} there`,
       );
     }
-    // The rest of an unreadable response may contain a part of the secret.
+    // Pass on only the message: the rest of an unreadable response may contain a part of the secret.
     const detail = error instanceof Failure ? error.message : describeError(error);
     throw new Failure('CredentialsUnread', `${reference.path}: ${what} cannot be read now: ${detail}`);
   }

@@ -22,7 +22,7 @@ export function podNameOf(url: string, namespace: string | undefined): string | 
   return groups?.['namespace'] === namespace ? groups?.['pod'] : undefined;
 }
 
-/** The pods of this namespace that listed safekeepers have as their address. */
+/** The pods of this namespace whose DNS names appear in the URLs of `spec.safekeepers`. */
 export async function listNamedPods(
   client: Pick<KubeClient, 'list'>,
   namespace: string,
@@ -50,7 +50,10 @@ export async function listNamedPods(
  */
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();
-  /** Stays while a pod has no address, because its successor gets another one. Pods that keep their name are few. */
+  /**
+   * Host names for which DNS and the API server have agreed once. A name stays here while its pod has no address, so
+   * that the new pod's address is used at once. The set stays small, because few pods keep their name.
+   */
   private readonly proven = new Set<string>();
   private readonly askDns: LookupFunction;
 

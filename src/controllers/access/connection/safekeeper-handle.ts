@@ -33,7 +33,10 @@ export function connectSafekeeper(address: SafekeeperAddress, http: HttpSender, 
   return { ...handleOf(address, http, clock), isAbsent: false };
 }
 
-/** A safekeeper without a pod. It is still a member of its timelines, but its old address may belong to another one. */
+/**
+ * The handle of a safekeeper without a pod: every request fails. The safekeeper is still a member of its timelines, but
+ * its old address may belong to another one by now.
+ */
 export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingClock): SafekeeperHandle {
   const fail = () => Promise.reject(new Failure('Unreachable', `no pod responds as safekeeper ${id}`));
   const nobody: HttpSender = { request: fail, stream: fail };
@@ -66,7 +69,10 @@ export async function readProcess(
   return process === 'NotOffered' ? undefined : process;
 }
 
-/** How long a replaced safekeeper may take to respond. Each copy waits for it, and it is normally unreachable. */
+/**
+ * How long to wait for a response from a replaced safekeeper. It is short, because normally none comes, and each copy
+ * waits for it.
+ */
 const PRESENCE_TIMEOUT_MS = 1_000;
 
 /** Whether a safekeeper responds at all, and when it was asked. */

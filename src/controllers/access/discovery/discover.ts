@@ -58,9 +58,9 @@ export class PodSearch {
   }
 
   /**
-   * Identifies the safekeepers behind the current pods. While the API server does not list pods it uses the previous
-   * list, because safekeepers continue without the API server. Throws when there is no previous list and the problem
-   * may solve itself.
+   * Finds out which safekeeper runs in each of the current pods. While the API server does not list pods, it uses the
+   * previous list, because safekeepers keep running without the API server. Throws if there is no previous list and the
+   * problem may be temporary.
    */
   async refresh(
     { metadata }: SafekeeperCluster,
@@ -114,7 +114,8 @@ export async function foundBefore(
   const { observedGeneration, protection, internal } = object.status ?? {};
   const placed = valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
   if (observedGeneration === generation && placed.size > 0) return placed;
-  // The status of an unusable spec lists no safekeepers.
+  // If the last spec was unusable, the status lists no safekeepers. Use what the protection controller has stored
+  // instead.
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
   for (const [id, name] of placed.size > 0 ? valuesInStatus(object, ({ pod }) => pod) : podsOfIdentities(object)) {
@@ -130,7 +131,10 @@ function podsOfIdentities({ status }: SafekeeperCluster): Array<[SafekeeperId, s
   );
 }
 
-/** The search that follows reports a missing permission. */
+/**
+ * Undefined if the pod does not exist, or if listing is forbidden. The search that follows reports the missing
+ * permission.
+ */
 async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name: string, signal: AbortSignal) {
   try {
     const { items } = await client.list(PODS, { namespace, fieldSelector: `metadata.name=${name}` }, undefined, signal);
@@ -178,8 +182,8 @@ async function podsAt(
 }
 
 /**
- * A pod that has ended, or whose node is lost, no longer has its address. Pods in the network of their node share its
- * address with other processes.
+ * Whether the pod's IP address certainly belongs to it. A pod that has ended, or whose node is lost, no longer has its
+ * address. A pod with `hostNetwork` shares it with other processes.
  */
 function hasAddress({ metadata, spec, status }: Pod): boolean {
   const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
@@ -210,7 +214,7 @@ export async function findExcluded(
     const isExcluded = (uid = '') => existing.has(uid) && !selected.has(uid);
     return new Set(safekeepers.filter(({ podUid }) => isExcluded(podUid)).map(({ id }) => id));
   } catch (error) {
-    // The search itself says what a person has to change.
+    // Ignore the error here: the search that follows reports what a person has to change.
     if (isApiError(error, 'Forbidden') || isApiError(error, 'BadRequest')) return NONE;
     throw error;
   }

@@ -3,7 +3,10 @@ import { SEAL_FILE_NAME } from '../../../base/seal-name.ts';
 import type { Action } from '../../../domain/advice.ts';
 import type { SafekeeperPod } from './pods.ts';
 
-/** The command removes only the file of a seal, and the directory that this leaves empty, so it can harm no replica. */
+/**
+ * The command that lifts seals in a pod. It removes only the seal's file and the directory that is then empty, so it
+ * cannot harm a replica.
+ */
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
   if (sealsAt === undefined) return undefined;
   const files = patterns.map((each) => `*/${each}/${SEAL_FILE_NAME}`).join(' ');

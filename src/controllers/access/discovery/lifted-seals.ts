@@ -2,10 +2,11 @@ import { podMarks } from '../../../api/protection.ts';
 import { restoreState } from '../../../protection/pods/layout.ts';
 import type { Pod } from '../../../protection/pods/pod.ts';
 
-// No safekeeper shows that a seal is gone, so the command that lifts one also annotates the pod.
+// Seals that a person has lifted. A safekeeper's API does not show that, so the command that lifts a seal also
+// annotates the pod.
 
 export interface Lifted {
-  /** The end of the `restore` that has reported the seals. A later one in the same pod may have sealed again. */
+  /** When the `restore` that reported the seals ended. A later run in the same pod may have sealed them again. */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];
 }

@@ -6,22 +6,25 @@ const RESTART_MS = 120_000;
 
 interface Planned {
   readonly id: SafekeeperId;
-  /** Of the pod that goes. */
+  /** UID of the pod that is being removed. */
   readonly uid: string;
   readonly isDue: () => boolean;
   isBack: boolean;
 }
 
-/** The last restart that began with a turn or an eviction, as the pods show it. It changes what people are told, and never a decision. */
+/**
+ * Tracks the last planned restart: one that began with a turn (the operator's permission for a pod to stop) or an
+ * eviction. It affects only what people are told, never a decision.
+ */
 export class PlannedRestarts {
   private last: Planned | undefined;
 
-  /** The safekeeper, also while it catches up in its new pod. */
+  /** The safekeeper that is being restarted. It stays set while the safekeeper catches up in its new pod. */
   get current(): SafekeeperId | undefined {
     return this.last?.isDue() === false ? this.last.id : undefined;
   }
 
-  /** The same until its new pod has been ready. A later absence is not planned. */
+  /** Like `current`, but only until the new pod has been ready. A later absence is not planned. */
   get away(): SafekeeperId | undefined {
     return this.last?.isBack === false ? this.current : undefined;
   }

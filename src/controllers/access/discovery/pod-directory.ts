@@ -11,7 +11,7 @@ import type { PodTrouble } from '../../../kube/pod-trouble.ts';
 /** Where a safekeeper was last found. */
 export interface Place {
   readonly url: string;
-  /** Undefined when a status without it names the safekeeper, or when two pods claim its id. */
+  /** Undefined if the place comes from a status that has no UID, or if two pods claim the safekeeper's id. */
   readonly podUid: string | undefined;
 }
 
@@ -38,14 +38,14 @@ export interface Discovery {
   readonly unidentified: readonly SilentPod[];
   /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
   readonly isComplete: boolean;
-  /** Safekeepers that were found and are used at a new address. */
+  /** Safekeepers that this search has found at a new address, which is now in use. */
   readonly moved: ReadonlyArray<Pick<FoundSafekeeper, 'id' | 'url'>>;
 }
 
 export interface PodProbes {
   /** Reads the id of the safekeeper at an address. */
   readonly ask: (url: string, signal: AbortSignal) => Promise<SafekeeperId>;
-  /** UIDs of the running pods that have an address, of whatever cluster. Empty when that is not known. */
+  /** UIDs of the running pods with this address, in any SafekeeperCluster. Empty if that is not known. */
   readonly podsAt: (url: string, signal: AbortSignal) => Promise<readonly string[]>;
 }
 
@@ -71,16 +71,14 @@ interface Shortfall {
 const ASK_CONCURRENCY = 16;
 /** A safekeeper without timelines is forgotten when its pod has been gone for this long. */
 const FORGET_AFTER_MS = 60 * 60_000;
-/** A deleted pod that has no successor after this time was removed on purpose. */
+/** If no new pod has replaced a deleted one after this time, it was removed on purpose. */
 const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
- * Knows which safekeeper is behind which pod. Each pod and address is asked for its id once; the scans then check it
+ * Knows which safekeeper runs in which pod. Each pod and address is asked for its id once; the scans then check it
  * every time. Known safekeepers are remembered: a missing pod means a safekeeper that is unreachable, not a smaller
- * cluster.
- *
- * When an id appears at a new address, its pod was restarted or replaced. After a replacement the new address is used
- * when the old pod is gone from the list and does not respond at the old address. Until then there may be two
+ * cluster.  When an id appears at a new address, its pod was restarted or replaced. After a replacement the new address
+ * is used when the old pod is gone from the list and does not respond at the old address. Until then there may be two
  * safekeepers with one id, one of them on an old disk, so neither is used. A safekeeper of another cluster may have the
  * same id, and get the old address.
  */
@@ -100,7 +98,10 @@ export class PodDirectory {
     this.homes = new Map([...known].map(([id, place]) => [id, home(place)]));
   }
 
-  /** Throws only the signal's reason. `isEmpty` tells whether a safekeeper had no timelines at its last response. */
+  /**
+   * Matches the pods with safekeepers. `mayForget` says whether one whose pod has long been gone may be dropped. Throws
+   * only the signal's reason.
+   */
   async refresh(
     pods: readonly SafekeeperPod[],
     mayForget: (id: SafekeeperId) => boolean,
@@ -110,7 +111,7 @@ export class PodDirectory {
     const { claims, unreachable } = await this.identify(pods, signal);
     const conflicts = new Map<SafekeeperId, IdConflict>();
     const moved: Array<Pick<FoundSafekeeper, 'id' | 'url'>> = [];
-    /** Ids for which the right safekeeper is not known. */
+    /** Ids that several addresses claim, and for which no earlier address is known. */
     const disputed = new Map<SafekeeperId, string>();
     let extraCount = 0;
     for (const [id, [first, second, ...more]] of groupById(claims)) {
@@ -161,14 +162,17 @@ export class PodDirectory {
     };
   }
 
-  /** Returns the names of the other pods. */
+  /** Remembers which pods have reported an id, and returns the names of those that never have. */
   private noteIdentified(pods: readonly SafekeeperPod[], claims: readonly Claim[]): string[] {
     const uids = new Set([...this.identified, ...claims.map(({ pod }) => pod.uid)]);
     this.identified = new Set(pods.map(({ uid }) => uid).filter((uid) => uids.has(uid)));
     return pods.filter(({ uid }) => !uids.has(uid)).map(({ name }) => name);
   }
 
-  /** Deleted pods that have never responded. Without them, one or two safekeepers would pass for the whole cluster. */
+  /**
+   * Pods that were deleted before they ever responded, and are expected back. If they were ignored, one or two
+   * safekeepers could be mistaken for the whole cluster.
+   */
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
     if (this.shortfall === undefined) return [];
     const { podCount, atMs } = this.shortfall;
@@ -214,7 +218,7 @@ export class PodDirectory {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
-    // The same pod is not at its old address any more.
+    // The pod itself has changed its address, so no old process is left at the former one.
     if (home.podUid === pod.uid) return undefined;
     // Another pod at the old address that claims the same id is already a conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
@@ -226,7 +230,10 @@ export class PodDirectory {
     return (await this.belongsToAnother(home, signal)) ? undefined : home.url;
   }
 
-  /** Whether only pods other than the former one have its address. An unknown pod may be the former one. */
+  /**
+   * Whether the old address now belongs only to other pods. False if the former pod's UID is unknown, because any pod
+   * may be that one.
+   */
   private async belongsToAnother({ url, podUid }: KnownPlace, signal: AbortSignal): Promise<boolean> {
     if (podUid === undefined) return false;
     const uids = await this.probes.podsAt(url, signal).catch((): readonly string[] => []);
@@ -234,7 +241,10 @@ export class PodDirectory {
     return uids.length > 0 && !uids.includes(podUid);
   }
 
-  /** A person's word makes a safekeeper known, but overrules no response. Each scan checks the id at its address. */
+  /**
+   * Adds safekeepers whose id a person has stated in an annotation. That never overrules a response, and each scan
+   * checks the id at the address.
+   */
   private noteStated(silent: readonly SafekeeperPod[]): void {
     for (const { statedId, url = '', uid } of silent) {
       const id = statedId === undefined ? undefined : toSafekeeperId(statedId);

@@ -13,15 +13,15 @@ import type { Discovery } from './pod-directory.ts';
 import { PlannedRestarts } from './planned-restarts.ts';
 import type { SafekeeperPod } from './pods.ts';
 
-/** One run of a safekeeper in a pod. */
+/** One run of a safekeeper's container: the pod, and its restart count. */
 export interface PodRun {
   readonly uid: string;
   readonly restarts: number;
 }
 
 /**
- * `Ended`: a run has. `Ready`: a pod has become ready, or stopped being so. `Other`: rosters or findings may change.
- * `Minor`: anything else, such as a label.
+ * `Ended`: a run has ended. `Ready`: a pod has become ready, or stopped being ready. `Other`: rosters or findings may
+ * change. `Minor`: anything else, such as a label.
  */
 export type PodChange = 'Ended' | 'Ready' | 'Other' | 'Minor';
 
@@ -32,15 +32,15 @@ export interface PodWatchOptions {
 }
 
 /**
- * Knows which run of a pod each safekeeper's last scan is about, and hears at once when that run ends. It relies only on facts
- * that never become untrue again, so a watch that lags or is forbidden makes it slower, not wrong.
+ * Remembers in which run of a pod each safekeeper was last scanned, and learns from a watch when that run ends. A run
+ * that has ended never comes back, so a watch that lags or is forbidden only delays the news.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
-  /** By UID, the runs that have ended: all up to this number of restarts. */
+  /** By pod UID, the highest restart count of a run that has ended. Infinity if the pod was deleted. */
   private readonly ended = new Map<string, number>();
-  /** The pod on which the last turn was recorded. */
+  /** The pod whose annotation holds the last turn, the operator's permission for one pod to stop. */
   private turnKeeper: Pod | undefined;
   private watching:
     | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
@@ -50,7 +50,7 @@ export class PodWatch {
     return this.scanned.get(id);
   }
 
-  /** Why the last scan of the safekeeper says nothing about the future, if so. */
+  /** Says why the safekeeper's last scan is out of date, if the run that it saw has ended. */
   describeEnd(id: SafekeeperId): string | undefined {
     const run = this.scanned.get(id);
     const last = this.ended.get(run?.uid ?? '') ?? -1;
@@ -58,7 +58,10 @@ export class PodWatch {
     return last === Infinity ? 'its pod was deleted' : 'its container was restarted';
   }
 
-  /** Call it with the pods that a scan has read, when it has ended. Returns the safekeepers that are in another run now. */
+  /**
+   * Call it after each scan, with the pods that the scan has used. Returns the safekeepers that are in another run than
+   * at the scan before.
+   */
   finishScan(discovery: Discovery | undefined, pods: readonly SafekeeperPod[]): SafekeeperId[] {
     const before = this.scanned;
     const runOf = (uid: string) => ({ uid, restarts: pods.find((pod) => pod.uid === uid)?.restarts ?? 0 });
@@ -93,7 +96,10 @@ export class PodWatch {
     void reflector.run(AbortSignal.any([closed, this.watching.stop.signal]));
   }
 
-  /** Lists the cluster's pods. While all is well, a list serves until the watch reports a change, for a minute at most. */
+  /**
+   * Lists the cluster's pods. While the cluster is healthy, a list is reused until the watch reports a change, for a
+   * minute at most.
+   */
   lister(client: PodLister, status: SafekeeperClusterStatus | undefined): PodLister {
     const isAtRest = status?.state === 'AllReplicasPresent' && status.maintenance?.allowed === true;
     return {
@@ -106,7 +112,10 @@ export class PodWatch {
     };
   }
 
-  /** A drain is planned, too. The kubelet and the node controller give other reasons. */
+  /**
+   * Notices the start of a planned restart: the operator's own, or a drain. Evictions by the kubelet or the node
+   * controller have other reasons, and do not count.
+   */
   private followRestart(change: Change<Pod>, clock: Runtime['clock']): void {
     const { object: pod } = change;
     const { uid = '' } = pod.metadata;
@@ -117,7 +126,7 @@ export class PodWatch {
       (each) => each.type === 'DisruptionTarget' && each.status === 'True' && each.reason === 'EvictionByEvictionAPI',
     );
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
-    // One that was down before stays an incident.
+    // If the pod was not ready before, its absence is an incident and no planned restart.
     if ((isOrdered || isEvicted === true) && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
   }
 

@@ -20,13 +20,13 @@ export interface SafekeeperPod {
   readonly trouble?: PodTrouble | undefined;
   readonly node?: string | undefined;
   readonly ip?: string | undefined;
-  /** Of its containers. */
+  /** The restart count of its containers. */
   readonly restarts?: number;
   readonly isTerminating?: boolean;
   readonly isUnready?: boolean;
   /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
   readonly waitingId?: number | undefined;
-  /** By a person's annotation. */
+  /** The safekeeper's id, if a person has stated it in an annotation. */
   readonly statedId?: number | undefined;
   readonly hasRestore?: boolean;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
@@ -34,7 +34,7 @@ export interface SafekeeperPod {
   /** Where its seals can be lifted, if it has any. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   readonly lifted?: Lifted;
-  /** Set if its `restore` container reads remote storage for a rescue, or that of its successor would. */
+  /** Set if its `restore` container can read remote storage for a rescue, or if that of the next pod could. */
   readonly storageReader?: PodStorageReader | undefined;
 }
 
@@ -60,7 +60,7 @@ export async function listPods(
   const pods = new Map<string, SafekeeperPod>();
   for (const pod of newestFirst) {
     const url = urlOf(pod, namespace, settings);
-    // A terminating pod may have the same address as its successor.
+    // A terminating pod may have the same address as the new pod that replaces it.
     const key = url ?? pod.metadata.uid ?? pod.metadata.name;
     const { name, uid = '' } = pod.metadata;
     const ip = pod.status?.podIP;

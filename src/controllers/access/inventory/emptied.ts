@@ -3,8 +3,8 @@ import type { Inventory, SafekeeperView } from './inventory.ts';
 import type { Ownership } from '../../../recovery/access/ownership.ts';
 
 /**
- * Notices that all safekeepers lost all their timelines while no operator ran. Of most of them there is only the
- * number in the cluster's status.
+ * Notices that all safekeepers lost all their timelines while no operator ran. Most timelines are then not known by
+ * name: the cluster's status only has their number.
  */
 export class EmptiedCluster {
   /** How many timelines are missing, at least. */
@@ -35,9 +35,9 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // The storage controller knows the names, so each timeline has an alarm of its own.
+    // If the storage controller lists the timelines, they are known by name, and each raises an alarm of its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // Fewer may be new ones: a compute creates its timeline again, empty.
+    // The alarm ends only when as many timelines are back. Fewer may be empty ones that computes have created again.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

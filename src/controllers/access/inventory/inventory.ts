@@ -33,7 +33,9 @@ export interface SafekeeperView {
   readonly process?: ProcessStart | undefined;
   /** Monotonic time in ms since when nothing at all has responded there. */
   readonly downSinceMs?: number | undefined;
-  /** Monotonic time in ms at which it was last found running when it had not been. The first scan does not show that. */
+  /**
+   * Monotonic time in ms at which a scan last found it reachable after it had not been. The first scan does not set it.
+   */
   readonly foundAtMs?: number | undefined;
 }
 
@@ -46,7 +48,10 @@ export interface Inventory {
 
 export const EMPTY_INVENTORY: Inventory = { views: new Map(), startedMs: 0 };
 
-/** A running safekeeper, or one that refuses connections, responds sooner. */
+/**
+ * A request that fails after this long counts as timed out. A safekeeper that runs responds sooner, and so does a
+ * closed port.
+ */
 const SILENCE_MS = 1_000;
 
 export interface ScanContext {
@@ -73,7 +78,7 @@ export async function scanCluster(
   const views = await Promise.all([...safekeepers].map(scan));
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
-    // Another safekeeper may have responded there, so the earlier result stays.
+    // Keep the earlier list of timelines, because another safekeeper may have responded at this address.
     const conflict = (why: IdConflict): SafekeeperView => ({
       ...view,
       timelines: before.views.get(view.id)?.timelines,
@@ -102,7 +107,7 @@ async function scanSafekeeper(
   signal: AbortSignal,
 ): Promise<SafekeeperView> {
   const { id, url, peerUrl, client } = safekeeper;
-  // The result of another address cannot be compared.
+  // Discard the earlier list if the address has changed.
   const known = before?.url === url ? before : undefined;
   const earlier = { id, url, timelines: known?.timelines, lastSeenMs: known?.lastSeenMs, process: before?.process };
   const conflict = (problem: string): SafekeeperView => ({ ...earlier, state: { kind: 'IdConflict', problem } });
@@ -118,7 +123,7 @@ async function scanSafekeeper(
     const [process = earlier.process, timelines, peer] = await Promise.all([
       readProcess(safekeeper, signal),
       listTimelines(client, known?.timelines, context, signal),
-      // Otherwise another replica would be copied.
+      // Check the id at `peerUrl` too. If that led to another safekeeper, a pull would copy the wrong replica.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
     if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} responds with id ${peer.id}`);
@@ -148,7 +153,8 @@ async function listTimelines(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
-  // A list keeps its order until it changes, and a lookup among 100,000 names costs more than parsing one.
+  // Compare with the previous list by position. A list keeps its order until it changes, and a lookup among 100,000
+  // names costs more than parsing one.
   const expected = known?.values();
   let isSame = true;
   for await (const batch of client.listTimelines(signal)) {
@@ -161,7 +167,7 @@ async function listTimelines(
   return isSame && known?.size === list.length ? known : names.toMap(list, known);
 }
 
-/** Safekeepers about which earlier reads say nothing any more, and those of them that have a new process. */
+/** `changed`: safekeepers whose earlier reads are out of date. `restarted`: those of them that have a new process. */
 export function compareScans(
   before: Inventory,
   now: Inventory,
@@ -180,7 +186,7 @@ export function compareScans(
 /** A safekeeper that just became unreachable is probably restarting, so it is asked again soon. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
-/** Only scans read unreachable safekeepers, and timelines may be waiting for their return. */
+/** How often an unreachable safekeeper is scanned. Only scans notice its return, for which timelines may be waiting. */
 const UNREACHABLE_RECHECK_MS = 10_000;
 
 /** Milliseconds until the next scan for safekeepers that are unreachable; infinite when all respond. */

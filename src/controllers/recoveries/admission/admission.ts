@@ -11,7 +11,7 @@ import { RecoveryQueue } from './recovery-queue.ts';
  * then first come, first served.
  */
 export interface Exposure {
-  /** Its copy also does not wait for `maxRate`, but counts against it. */
+  /** Whether commits wait for this recovery. Its copy then does not wait for `maxRate`, but counts against it. */
   readonly commitsWait: boolean;
   readonly presentReplicas: number;
   readonly computeConnected: boolean;
@@ -52,17 +52,17 @@ export const TURN_TIMEOUT_MS = 10_000;
 /** Longest wait between the final read and the pull. */
 export const PULL_TIMEOUT_MS = 1_000;
 
-/** How many may begin ahead of their pull. */
+/** How many recoveries may be prepared ahead of their pull. */
 interface LookaheadLimits {
-  /** At most so many times the limits for pulls. */
+  /** At most this multiple of the limits for pulls. */
   readonly factorMax: number;
-  /** At most as many as get their pull within this time. */
+  /** At most as many as can start their pull within this time. */
   readonly waitMs: number;
 }
 
 /**
- * Checking disks, fencing, statuses and the comparison take longer than a quick pull, and the limits would otherwise not
- * be used.
+ * Recoveries are prepared ahead, because checking disks, fencing, reading statuses and comparing WAL take longer than a
+ * quick pull. Otherwise the limits for pulls would never be reached.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
@@ -70,8 +70,8 @@ const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0
 const SLOW_PULL_BYTES_PER_SECOND = 10_000_000;
 
 /**
- * Bounded places for recoveries ("One pull at a time" in docs/internals/recovery.md), the most exposed timelines first.
- * It never waits: `onFree` reports when a timeline without a place should ask again.
+ * Limits how many recoveries run at once ("One pull at a time" in docs/internals/recovery.md), and admits the timelines
+ * most at risk first. Callers never block: `onFree` tells a timeline without a slot when to ask again.
  */
 export class Admission {
   private limits: AdmissionLimits;
@@ -112,7 +112,7 @@ export class Admission {
     return this.running.size + this.waiting.size > 0;
   }
 
-  /** About how many more recoveries could begin now, if all are of one recipient. */
+  /** About how many more recoveries could begin now, if all have the same recipient. */
   get freeCount(): number {
     const { maxConcurrent, maxPerRecipient } = this.limitsFor(RECOVERIES);
     return Math.min(maxConcurrent, maxPerRecipient) - this.running.size - this.waiting.size;
@@ -197,7 +197,10 @@ export class Admission {
     return multiply(this.limits, Math.min(factorMax, Math.max(1, factor)));
   }
 
-  /** Without a guess the second pulls would only be prepared when the first have ended. */
+  /**
+   * Estimates the time of a pull from its size, before any has ended. Without that, the next pulls would be prepared
+   * only after the first ones.
+   */
   private guessPullMs(): number {
     const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));
     return sizeBytes === 0 ? Number.POSITIVE_INFINITY : (1_000 * sizeBytes) / SLOW_PULL_BYTES_PER_SECOND;
@@ -212,7 +215,8 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // Reading a large copy back takes seconds, in which the next pull can begin.
+    // Recoveries that only verify their copy count against a separate budget. Reading a large copy back takes seconds,
+    // in which the next pull can begin.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())
       (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);

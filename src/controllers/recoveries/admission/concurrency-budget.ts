@@ -33,7 +33,7 @@ export class ConcurrencyBudget<Item extends Pair = Pair> {
   private readonly isFree: (item: Item) => boolean;
   private total = 0;
 
-  /** An item that is not free has no capacity, whatever the limits are. */
+  /** An item for which `isFree` is false gets no capacity, whatever the limits are. */
   constructor(limits: AdmissionLimits, taken: Iterable<Pair>, isFree: (item: Item) => boolean = () => true) {
     this.limits = limits;
     this.isFree = isFree;

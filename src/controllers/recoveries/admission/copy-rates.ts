@@ -11,7 +11,7 @@ export class CopyRates {
   private readonly onFree: () => void;
   private readonly closed: AbortSignal;
   private bytesPerSecond: number | undefined;
-  /** Monotonic time in ms until which the started copies use the rate up. */
+  /** For each recipient, the monotonic time in ms at which its pause ends. */
   private readonly usedUntilMs = new Map<SafekeeperId, number>();
 
   constructor(clock: Clock, onFree: () => void, closed: AbortSignal) {
@@ -31,7 +31,7 @@ export class CopyRates {
     return (this.usedUntilMs.get(recipient) ?? 0) <= this.clock.monotonicMs();
   }
 
-  /** Counts a copy. Call the result when the copy was not made. */
+  /** Counts a copy against the rate. Call the returned function to undo that if the copy was not made. */
   count(recipient: SafekeeperId, sizeBytes: number): () => void {
     if (this.bytesPerSecond === undefined) return () => undefined;
     const durationMs = (sizeBytes / this.bytesPerSecond) * 1_000;
@@ -50,7 +50,7 @@ export class CopyRates {
       while (this.usedUntilMs.get(recipient) === untilMs && !this.isFree(recipient));
       if (this.usedUntilMs.get(recipient) === untilMs) this.onFree();
     };
-    // Only the cluster's end rejects it.
+    // The wait is rejected only when the cluster is closed, which needs no handling.
     announceEnd().catch(() => undefined);
   }
 }

@@ -3,7 +3,9 @@ import type { ConcurrencyBudget, Pair } from './concurrency-budget.ts';
 /** Items that wait for capacity, sorted. No two may compare as equal. */
 export class RecoveryQueue<Item extends Pair> {
   private readonly order: (a: Item, b: Item) => number;
-  /** Grouped by donor and recipient: when one has no capacity, the others behind it need no check. */
+  /**
+   * Grouped by donor and recipient: if the first item of a group has no capacity, the rest of the group needs no check.
+   */
   private readonly byPair = new Map<string, SortedList<Item>>();
 
   constructor(order: (a: Item, b: Item) => number) {
@@ -25,8 +27,8 @@ export class RecoveryQueue<Item extends Pair> {
   }
 
   /**
-   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. Other items do not hold up
-   * those behind them. All items stay queued.
+   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. Other items do not
+   * hold up later ones. All items stay queued.
    */
   takeSlots(budget: ConcurrencyBudget<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];

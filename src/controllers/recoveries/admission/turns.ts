@@ -32,8 +32,8 @@ export class Turns<Ticket extends Pair> {
   }
 
   /**
-   * How long a task takes now, in ms: as long as the last one, or as the longest that is running. Infinite after a
-   * failure. `guessMs` stands in for the last one until one has ended.
+   * The expected duration of a task in ms: that of the last one, or of the longest running one if that is longer.
+   * Infinite after a failure. `guessMs` is used until the first task has ended.
    */
   usualMs(guessMs: () => number): number {
     const nowMs = this.clock.monotonicMs();

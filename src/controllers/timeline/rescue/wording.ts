@@ -124,7 +124,7 @@ function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: 
   ];
 }
 
-/** As the end of "Retired: …". */
+/** Completes the message "Retired: …". */
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
@@ -135,7 +135,7 @@ const MOVE_IN_PLACE = 'move the directory while only its container is stopped';
 
 export function describeMoveAway(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
-  // The pod still reports a seal in whose place a compute has created a replica.
+  // A replica with a status is not sealed, although the pod may still report the seal that a compute has replaced.
   const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
   const pod = isSealed ? cluster.podOf(id) : undefined;
   const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
@@ -165,7 +165,10 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
   };
 }
 
-/** Of five members up to four are in a survivor's way. Without a compute none of them can change, so a person gets them in one list. */
+/**
+ * The safekeepers whose replicas a person should move away in one go. With five members, up to four hollow replicas
+ * block the copies of a survivor. Without a compute none of them can change, so they are listed together.
+ */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
   const isIdle = replicas.every(({ status }) => (status?.computes ?? 0) === 0);
@@ -186,7 +189,10 @@ export function describeReopen(observed: Observed, { decision }: RescueInput, id
   };
 }
 
-/** Undefined unless a probe has failed. The restart is tried again meanwhile. */
+/**
+ * The obstacle if `restore` could not look for partial segments in remote storage; otherwise undefined. The restart is
+ * retried meanwhile.
+ */
 export function describeUnreadStorage(
   { readers }: RescueInput,
   rescue: Rescue,
@@ -208,7 +214,10 @@ export function describeObjection({ id }: Rescue): Obstacle {
   };
 }
 
-/** Adds that the annotation does not begin the plan. A typing error comes first, because a long message is cut. */
+/**
+ * Adds to the message that the annotation does not begin the plan. For a malformed value that comes first, because a
+ * long message is cut.
+ */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
   const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not begin this plan`;
@@ -288,10 +297,11 @@ function toPageserver({ cluster, timeline }: Observed, method: string, path: str
   return { kind: 'Send', method, body, url: `${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path}` };
 }
 
-/** Empty unless a compute would bring back what a person moves away. */
+/** Advice to stop a compute that would create the replica again after a person has moved it away; otherwise empty. */
 function describeComputeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId): string {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
-  // Beside seeds only a compute that was never elected has nothing to give.
+  // Unless a survivor is copied, only a compute that was never elected should be stopped. Any other may still send WAL
+  // to the seeds.
   if (status === undefined || (rescue?.phase !== 'Copying' && !isOnlyGreeted(status))) return '';
   const isGivenUp =
     status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
@@ -300,14 +310,20 @@ function describeComputeInTheWay({ observation, rescue, record, timeline }: Obse
   return `A compute that ${does} would create the replica again before the rescue can copy it. ${stopCompute(timeline)}`;
 }
 
-/** Afterwards it would take a restart, which brings the seals of all timelines back. */
+/**
+ * Advice to stop a waiting compute before a seal is lifted on an old safekeeper. Removing the replica that it creates
+ * would take a restart, which brings the seals of all timelines back.
+ */
 function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: RescueInput): string {
   return hasLastingTombstones === true && membership?.generation === 0
     ? `A waiting compute would put a replica in its place, which a rescue can replace only since release-9129 of Neon. ${stopCompute(timeline)}`
     : '';
 }
 
-/** The cluster's steps show this below the advice to stop no compute, and without the timeline's name. */
+/**
+ * Names the timeline and the exception, because the cluster's status shows this right below the advice to stop no
+ * compute.
+ */
 function stopCompute({ timelineId }: TenantTimelineId): string {
   return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
 }
