@@ -35,7 +35,7 @@ export interface NewDiskOptions {
 const SILENCE_TIMEOUT_MS = 30_000;
 const STEPS_TIMEOUT_MS = 2 * 60_000;
 const POLL_MS = 1_000;
-/** The old pod, and successors that have missed the webhook. */
+/** The old pod, and new pods that were created without the webhook. */
 const POD_DELETIONS_MAX = 5;
 
 /** `repair --new-disk`: the operator's own steps, with the user's permissions. Run again, it finishes what it has begun. */
@@ -128,7 +128,10 @@ async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions):
   }
 }
 
-/** Without `disk`, an earlier decision counts only while its claim has no successor, because only it has that one's form. */
+/**
+ * Without `disk`, an earlier decision counts only until its claim has been created again, because only the decision
+ * stores what that claim looked like.
+ */
 async function readFacts(
   session: Session,
   cluster: SafekeeperCluster,

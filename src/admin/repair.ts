@@ -62,7 +62,7 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   return name;
 }
 
-/** Ends when the operator has stored the request, which it passes on to the pod's successor. */
+/** Ends when the operator has stored the request, which it passes on to the new pod. */
 async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags: RepairOptions) {
   const { name, uid } = pod.metadata;
   if (findRestore(pod) !== undefined && !readsRoster(pod))

@@ -4,7 +4,7 @@ import { cut } from './bounds.ts';
 import type { Outage } from './outages.ts';
 import type { ProtectionStatus } from './protection.ts';
 
-/** For one node and for several. Kubernetes does not record when a Node was deleted. */
+/** For one node and for several. Kubernetes does not store when a Node was deleted. */
 const STATES = {
   NotReady: ['has been NotReady since', 'have been NotReady since'],
   OutOfService: ['has been out of service since', 'have been out of service since'],

@@ -12,7 +12,10 @@ export type Place = z.output<typeof placeSchema>;
 /** The decision to replace a safekeeper's claim, with all that is needed to finish that. */
 export type NewDisk = z.output<typeof newDiskSchema>;
 
-/** What `repair --new-disk` has decided last, and before that for other safekeepers whose successors may still come. */
+/**
+ * What `repair --new-disk` has decided last, and its earlier decisions for other safekeepers whose new pods may still
+ * come.
+ */
 export type OrderedDisk = z.output<typeof orderedDiskSchema>;
 
 export const RETAINED_VOLUMES_MAX = 20;

@@ -51,7 +51,7 @@ export const podMarks = {
   roster: 'safekeeper.dev/roster',
   /** Annotation, on the first pod by name: the UID of the pod that was last allowed to go, and when. */
   turn: 'safekeeper.dev/turn',
-  /** Annotation, by `repair --timeline`: replicas that the pod's successor replaces, as tenant/timeline with commas. */
+  /** Annotation, by `repair --timeline`: replicas that the next pod replaces, as tenant/timeline with commas. */
   repair: 'safekeeper.dev/repair',
   /** Annotation, by a person: the id of a safekeeper that has been down for as long as the operator has run. */
   id: 'safekeeper.dev/id',

@@ -27,7 +27,7 @@ const peerSchema = z.object({
   id: safekeeperId().optional(),
   /** Absent while it has no pod with an address. */
   url: z.url({ protocol: /^https?$/ }).optional(),
-  /** The address behind the host name of `url`: DNS may know only ready pods. */
+  /** The IP address for the host name of `url`, because DNS may know only ready pods. */
   ip: z.string().optional(),
   /** By a DNS name that also leads to its next pod. */
   stableUrl: z.url({ protocol: /^https?$/ }).optional(),

@@ -18,7 +18,9 @@ const startSystemTimer: StartTimer = (delayMs, fire) => {
 
 let current = startSystemTimer;
 
-/** The timer behind every deadline. Deadlines bound I/O, so they follow the time of the network, and not a `Clock`. */
+/**
+ * The timer that every deadline uses. Deadlines bound I/O, so they follow the time of the network, and not a `Clock`.
+ */
 export const startTimer: StartTimer = (delayMs, fire) => current(delayMs, fire);
 
 /** Runs deadlines on the timers of a simulated network, until the result is disposed. */
@@ -106,7 +108,7 @@ export function abortLater(parent: AbortSignal, delayMs: number): Disposable & {
   };
 }
 
-/** Settles like the promise, or rejects with the signal's reason. The work behind the promise continues. */
+/** Settles like the promise, or rejects with the signal's reason. The promise's work continues. */
 export function untilAborted<Value>(promise: Promise<Value>, signal: Abortable): Promise<Value> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);

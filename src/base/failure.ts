@@ -37,8 +37,8 @@ function describeOne(error: unknown): string {
 }
 
 /**
- * Why a file that a person has named cannot be used, for a sentence that names it. Node puts the code before the reason, and
- * the system call behind it.
+ * Why a file that a person has named cannot be used, for a sentence that names it. Node puts the code before the
+ * reason, and the system call after it.
  */
 export function whyUnusable(error: unknown): string {
   const code = errorCode(error);

@@ -116,7 +116,10 @@ export const limits = {
 
   // Requests to safekeepers, and copies
 
-  /** Zeros behind the end-of-archive marker: GNU tar fills records of 10 KiB, or larger ones on request. */
+  /**
+   * Zeros after the end-of-archive marker: GNU tar pads archives to a multiple of 10 KiB, or of a larger size on
+   * request.
+   */
   archiveTrailerBytesMax: 32 * 1024,
   /** Padding, extended headers and skipped entries between two files of an archive from a file or pipe. */
   archiveOverheadBytesMax: 16 * 1024 * 1024,

@@ -4,7 +4,7 @@
 export const SAFEKEEPER_ID_FILE_NAME = 'safekeeper.id';
 /** An unsigned 64-bit number has at most 20 digits. */
 export const SAFEKEEPER_ID_BYTES_MAX = 32;
-/** Records deletions. Safekeepers ignore it, because its name is not an id. */
+/** Stores deletions. Safekeepers ignore it, because its name is not an id. */
 export const TOMBSTONE_FILE_NAME = 'safekeeper-operator.tombstones';
 /** Timelines that are being pulled or created. */
 export const TEMP_DIRECTORY_NAME = 'tmp';

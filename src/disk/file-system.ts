@@ -24,7 +24,7 @@ export type OpenMode = 'Read' | 'Create' | 'Replace' | 'Update';
 /** A part of a file: data, or a hole, which takes no space on the disk and reads as zeros. */
 export interface Extent {
   readonly kind: 'Data' | 'Hole';
-  /** The first position behind it, or Infinity when it reaches to the end of the file. */
+  /** The first position after it, or Infinity when it reaches to the end of the file. */
   readonly end: number;
 }
 
@@ -47,7 +47,7 @@ export interface OpenFile extends AsyncDisposable {
 }
 
 /**
- * All operations of this program on a disk, so that tests can fail or record any of them. Errors are the system's own,
+ * All operations of this program on a disk, so that tests can fail or trace any of them. Errors are the system's own,
  * with their `code` (`ENOSPC`, `EEXIST`, …). A file is durable when the file *and* its directory are synced.
  */
 export interface FileSystem {

@@ -10,9 +10,8 @@ export class HoleFinder {
   private lseek: ((fd: number, offset: number, whence: number) => number | bigint) | undefined;
 
   /**
-   * The extent of the file behind `fd` that contains `position`. Where holes are not known, or the call fails,
-   * everything is data, and the next read reports the error. It makes two calls of about a microsecond that only read
-   * metadata.
+   * The extent of the open file `fd` that contains `position`. Where holes are not known, or the call fails, everything
+   * is data, and the next read reports the error. It makes two calls of about a microsecond that only read metadata.
    */
   extentAt(fd: number, position: number): Extent {
     if (process.platform !== 'linux') return { kind: 'Data', end: Infinity };

@@ -20,7 +20,7 @@ export interface ConnectionOptions {
   readonly tls?: Reloaded<ClientTls>;
   /** False accepts any certificate. Only for users who requested it by name (`insecure-skip-tls-verify`). */
   readonly tlsVerify?: boolean;
-  /** Checks the address of every new connection. Behind a proxy, the proxy decides. */
+  /** Checks the address of every new connection. With a proxy, the proxy decides. */
   readonly refuses?: RefusesAddress;
   /** Proxy for all requests except downloads over plain HTTP. */
   readonly proxy?: URL;

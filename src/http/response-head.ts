@@ -19,7 +19,7 @@ const HEAD_END = '\r\n\r\n';
  */
 export class ResponseHeadReader {
   private received = Buffer.alloc(0);
-  /** Behind the interim responses that were parsed already. */
+  /** The position after the interim responses that were parsed already. */
   private start = 0;
 
   /**

@@ -25,7 +25,7 @@ export async function startTls(
   try {
     plain.write(prelude.request, 'latin1');
     await once(plain, 'readable', { signal });
-    // Anything behind the consent would be unauthenticated.
+    // Any bytes that follow the server's consent to TLS would be unauthenticated.
     if ((plain.read() as Buffer | null)?.toString('latin1') !== prelude.consent) {
       throw new Failure('Unreachable', `port ${target.port} of ${target.host} does not offer TLS`);
     }

@@ -51,7 +51,7 @@ export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly stri
   if (!parseCertificate(cert).checkPrivateKey(parsePrivateKey(key))) {
     throw invalid('the private key is not that of the certificate');
   }
-  // Only this call parses the certificates behind the first.
+  // Only this call parses the certificates after the first.
   createSecureContext({ cert, key });
   return { cert, key };
 }

@@ -13,7 +13,9 @@ export interface StretchJob {
 
 export interface CheckedStretch {
   readonly verified: VerifiedStretch;
-  /** A whole record behind the end of the WAL, which was not written meanwhile; only for a stretch without a limit. */
+  /**
+   * A whole WAL record after the end of the WAL, which was not written meanwhile; only for a stretch without a limit.
+   */
   readonly recordBehindEndLsn: Lsn | undefined;
 }
 

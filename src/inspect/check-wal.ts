@@ -11,7 +11,7 @@ import { planStretches } from './plan-stretches.ts';
 
 /** Result of reading all records of a timeline. */
 export interface CheckedWal {
-  /** End of the WAL; commit_lsn when there is none behind it. */
+  /** End of the WAL; commit_lsn when there is none after it. */
   readonly endLsn: Lsn;
   readonly recordCount: number;
   readonly sizeBytes: bigint;

@@ -72,7 +72,7 @@ function judgeFile(file: SegmentFile, before: SegmentFile | undefined, walSegmen
   return findings;
 }
 
-/** The part of a run behind the segment of `reachLsn`. */
+/** The part of a run after the segment of `reachLsn`. */
 function behind(run: SegmentRange, reachLsn: Lsn, walSegmentSize: number) {
   const next = (segmentNumber(reachLsn, walSegmentSize) + 1n) as SegmentNumber;
   const first = reachLsn === 0n || next < run.first ? run.first : next;

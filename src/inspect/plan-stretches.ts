@@ -41,7 +41,7 @@ export function planStretches(controlFile: ControlFile, run: SegmentRange): WalS
 
 /**
  * The page that ends the committed WAL, from its first record to commit_lsn: a quick check that committed WAL exists.
- * Undefined without committed WAL, or when the page may be unused space behind a switch record.
+ * Undefined without committed WAL, or when the page may be unused space after a switch record.
  */
 export function lastCommittedPage(controlFile: ControlFile): WalStretch | undefined {
   const { commitLsn, server } = controlFile;

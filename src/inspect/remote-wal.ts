@@ -50,7 +50,7 @@ export interface StoredWal {
   readonly toLsn: Lsn;
   /** In bytes. */
   readonly walSegmentSize: number;
-  /** The segment behind them, from the safekeeper with the most advanced log. */
+  /** The segment after them, from the safekeeper with the most advanced log. */
   readonly partial: PartialUpload | undefined;
 }
 

@@ -39,7 +39,8 @@ export async function listSegmentFiles(
 
 /**
  * Combines a list from before the WAL was read with one from after it, while a safekeeper may be writing and removing
- * segments. Up to `lastSegment`, where the WAL was seen to end, one list is enough; behind that a segment must be in both.
+ * segments. Up to `lastSegment`, where the WAL was seen to end, one list is enough; after that a segment must be in
+ * both.
  */
 export function combineLists(
   before: readonly SegmentFile[],

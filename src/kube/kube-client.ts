@@ -56,7 +56,7 @@ interface ApiRequest {
   readonly body?: unknown;
   readonly contentType?: string;
   readonly bodyBytesMax?: number;
-  /** The decision behind it would be outdated by the time of a retry. */
+  /** The decision that led to the request would be outdated by the time of a retry. */
   readonly isSentOnce?: boolean;
 }
 

@@ -5,8 +5,8 @@ import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
 
 /**
- * Finds the end of the WAL in a timeline's directory like a starting safekeeper: the end of the last complete record behind
- * the control file's `commitLsn`. For an offloaded timeline it is the end at the time of offloading.
+ * Finds the end of the WAL in a timeline's directory like a starting safekeeper: the end of the last complete record
+ * after the control file's `commitLsn`. For an offloaded timeline it is the end at the time of offloading.
  */
 export async function findWalEnd(
   directory: string,

@@ -86,8 +86,8 @@ export class RecoveryEngine {
   }
 
   /**
-   * Makes a compute refill a hollow replica: by a fence, and behind it by the configuration that the replica lacks. That
-   * gives it a vote, so it first gets the term below which it must not vote.
+   * Makes a compute refill a hollow replica. It raises a fence, and then sends the configuration that the replica
+   * lacks. The configuration lets the replica vote, so the replica first gets the term below which it must not vote.
    */
   async refill({ fence, raised, admits, recipient }: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
     if (admits === undefined) return await raiseFence({ fence, raised, duringElection: false }, this.site, signal);

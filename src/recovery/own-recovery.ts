@@ -46,7 +46,7 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly ownTerm: Term;
   /** Raised by an earlier attempt. The data directory must have been locked since then. */
   readonly fence?: Fence | undefined;
-  /** The operator's record of the timeline's history, if it has told that. */
+  /** The baseline (the stored history of the timeline), if the operator has passed it on. */
   readonly baseline?: Baseline | undefined;
   /** Id of a proposal that a person has accepted with `force-donor`. */
   readonly acceptedLoss?: string | undefined;
@@ -220,7 +220,7 @@ export class OwnRecovery {
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
     const statuses = [...observation.keys()].flatMap((id) => this.reader.statusOf(id) ?? []);
-    // Only the record tells a replica that lags from one that went back further than the survivor.
+    // Only the baseline tells a replica that lags from one that went back further than the survivor.
     if (baseline === undefined && statuses.some((peer) => isVoided(peer) && peer.commitLsn > own.flushLsn))
       return { kind: 'Hollow', message: 'it may lack commits that a rescue has kept' };
     return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };

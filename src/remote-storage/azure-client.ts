@@ -92,7 +92,7 @@ function isWhole(copyStatus: CopyStatusType | undefined): boolean {
   return copyStatus === undefined || copyStatus === 'success';
 }
 
-/** The SDK continues behind the last byte a few times, and then throws an error without a code. */
+/** The SDK continues after the last byte a few times, and then throws an error without a code. */
 function cutOff(cause: unknown): never {
   const options = { code: RestError.REQUEST_SEND_ERROR };
   throw Object.assign(new RestError('the connection always breaks before the end of the response', options), { cause });

@@ -18,7 +18,7 @@ export interface StorageService {
   copy(from: string, to: string, abortSignal: AbortSignal): Promise<void>;
   /** Throws when the object is missing. */
   find(key: string, abortSignal: AbortSignal): Promise<void>;
-  /** Empty behind the end of the object. */
+  /** Empty past the end of the object. */
   read(key: string, position: number, sizeBytes: number, abortSignal: AbortSignal): Promise<Uint8Array>;
   /** One page of the objects right below a prefix. */
   list(prefix: string, token: string | undefined, abortSignal: AbortSignal): Promise<ObjectPage>;

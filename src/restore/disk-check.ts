@@ -21,7 +21,7 @@ type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs'
 const SEALED: Fault = { reason: 'ReplicaSealed', state: 'Sealed', problem: 'it is sealed' };
 
 const DEPTHS = ['Ends', 'Segments', 'Records'] as const;
-/** The first two depths have found these files, perhaps behind links, which `inspect` does not follow. */
+/** The first two depths have found these files, perhaps through links, which `inspect` does not follow. */
 const SEEN_BEFORE: ReadonlySet<string> = new Set(['ControlFileInvalid', 'SegmentsMissing']);
 
 /** Reads block, because Node's thread pool would cost more than they do. Signals get their turn this often. */

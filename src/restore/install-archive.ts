@@ -51,7 +51,7 @@ const ALL_LOST_HINT = 'If nothing newer than this archive is left, install it wi
 
 /**
  * Installs an archive as a replica; the caller holds the pid lock of the data directory. The archive is unpacked while
- * the peers are being read. It may take the place of a copy from the most advanced peer, behind the same fence and with
+ * the peers are being read. It may take the place of a copy from the most advanced peer, under the same fence and with
  * the same configuration, if its log does not end before that peer's. Throws what prevents unpacking or installing, or
  * the signal's reason.
  */

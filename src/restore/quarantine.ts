@@ -20,13 +20,13 @@ export const TAIL_SUFFIX = '.tail';
 /** The same, while nothing shows that the replica will lose that WAL. The next start decides, so no person is told. */
 export const SPARE_SUFFIX = '.spare';
 
-/** Marks a replica whose successor may not be in its place yet. */
+/** Marks a replica in quarantine whose replacement may not be in place yet. */
 const REPLACING_SUFFIX = '.replacing';
 const REPLACING = /^([0-9a-f]{32})_([0-9a-f]{32})_[0-9]+\.replacing$/;
 
 /**
- * Moves a replica to quarantine, has `install` put its successor in place, and returns the old one's path; a seal is not
- * kept. A failure moves it back. After a crash {@link settleReplacements} does.
+ * Moves a replica to quarantine, has `install` put the new replica in place, and returns the old one's path; a seal is
+ * not kept. A failure moves it back. After a crash {@link settleReplacements} does.
  */
 export async function replaceReplica(
   map: TimelineMap,
@@ -74,7 +74,7 @@ async function settle(files: FileSystem, dataDirectory: string, path: string): P
   if (tenant === undefined || timeline === undefined) return;
   const live = join(dataDirectory, tenant, timeline);
   await ensureDirectory(files, dirname(live));
-  // The successor must be durable before the mark goes.
+  // The new replica must be durable before the mark is removed.
   await files.syncDirectory(dirname(live));
   if ((await files.status(live)) === undefined) await moveDirectory(files, path, live, dirname(live));
   else if (await isSeal(files, path)) await files.remove(path);
@@ -103,7 +103,7 @@ export async function moveToQuarantine(
 }
 
 /**
- * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. Their successors must not vote in
+ * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. The new replicas must not vote in
  * these again ("Old votes" in docs/internals/recovery.md). The control files identify the timelines, not the names of
  * directories; unreadable ones are ignored. Throws a Failure `DiskFailed` when a directory cannot be read.
  */

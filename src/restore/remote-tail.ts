@@ -91,7 +91,7 @@ async function isFromBefore(objects: UploadedObjects, segmentLsn: Lsn, baseline:
   return bytes.some((byte, at) => byte !== 0 && (start + at) % WAL_PAGE_BYTES >= LONG_PAGE_HEADER_BYTES);
 }
 
-/** With zeros behind `endLsn`, because a safekeeper takes every record that it finds there. */
+/** With zeros after `endLsn`, because a safekeeper takes every record that it finds there. */
 async function readLastSegment(storage: RemoteStorage, objects: UploadedObjects, endLsn: Lsn): Promise<SegmentFile> {
   const [segment, end] = [segmentOf(endLsn), offsetOf(endLsn)];
   const name = partialSegmentFileName(segment, SEGMENT_BYTES);

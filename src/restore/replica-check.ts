@@ -104,7 +104,7 @@ export class ReplicaCheck {
     if ((await file.readAt(buffer.subarray(0, 2), walSegmentSize - 1)) !== 1)
       return `${name()} does not have ${walSegmentSize} bytes`;
     const { startLsn, endLsn } = recordRange(controlFile, segment, controlFile.commitLsn);
-    // A smaller file may lie wholly behind a switch record.
+    // A smaller file may lie wholly after a switch record.
     if (startLsn >= endLsn || walSegmentSize < CLUSTER_SEGMENT_BYTES) return undefined;
     await file.readAt(buffer.subarray(0, 4), Number(startLsn % BigInt(walSegmentSize)));
     return buffer.readUInt32LE(0) === 0 ? `${name()} has a hole at ${formatLsn(startLsn)}` : undefined;

@@ -27,7 +27,7 @@ export interface ToldTimeline {
   readonly isDeleted: boolean;
   /** Whether a rescue may have excluded members, which then respond "deleted". */
   readonly needsSeeds: boolean;
-  /** The record of its history, and what each member had committed. Unpacked on demand: there may be 100,000. */
+  /** Its baseline, and what each member had committed. Unpacked on demand: there may be 100,000. */
   readonly positions: () => Positions;
   /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */
   readonly isSuccessor: boolean;

@@ -23,7 +23,7 @@ export interface HeldLeaseOptions {
   readonly name: string;
   readonly identity: string;
   readonly times: LeaseTimes;
-  /** The record that renews or recreates `lease`. */
+  /** The Lease that renews or recreates `lease`. */
   readonly renewal: (lease: Lease) => Lease;
   /** Called after each attempt to renew, with the problem or undefined. */
   readonly onTry: (problem: string | undefined) => void;
@@ -160,7 +160,7 @@ export class HeldLease implements Leadership {
       if (this.signal.aborted) return;
       const isConflict = isApiError(error, 'Conflict');
       if (isConflict || isApiError(error, 'NotFound')) await this.lookAgain(known, attempt.signal);
-      // Two renewals of the same record: the other one succeeded.
+      // Two renewals of the same Lease: the other one succeeded.
       if (isConflict && this.lease !== known) return;
       onTry(describeError(error));
       runtime.log.warn({ lease: name, error: describeError(error) }, 'Lease not renewed');
@@ -168,8 +168,7 @@ export class HeldLease implements Leadership {
   }
 
   /**
-   * The record was written or deleted: by another holder, by a renewal whose response was lost, or by a restored
-   * backup.
+   * The Lease was written or deleted: by another holder, by a renewal whose response was lost, or by a restored backup.
    */
   private async lookAgain(known: Lease, signal: AbortSignal): Promise<void> {
     const { client, namespace, name, identity, renewal } = this.options;

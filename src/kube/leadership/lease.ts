@@ -22,7 +22,7 @@ export interface LeaderElectorOptions {
 }
 
 /**
- * Leader election like client-go's: a lease is free when its record has not changed for its duration by our own clock,
+ * Leader election like client-go's: a lease is free when its content has not changed for its duration by our own clock,
  * so wrong clocks do no harm. A lease is no fence: for a moment two processes may lead.
  */
 export class LeaderElector {
@@ -153,13 +153,13 @@ export class LeaderElector {
 }
 
 /**
- * Finds the holder of a lease by reading it repeatedly. The lease is free when its record has not changed for its
+ * Finds the holder of a lease by reading it repeatedly. The lease is free when its content has not changed for its
  * duration by our own clock, whatever times it contains.
  */
 class LeaseObserver {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly durationMs: number;
-  /** The last record, and when it was first seen. */
+  /** The last content of the lease, and when it was first seen. */
   private observed: { readonly version: string | undefined; readonly atMs: number } | undefined;
 
   /** `durationMs` is for leases without a duration. */

@@ -8,7 +8,7 @@ import { DelayHeap } from './delay-heap.ts';
  */
 export type Priority = 'user' | 'routine';
 
-/** Keys that failed last time have their own lane behind the others. */
+/** Keys that failed last time have their own lane, which is served after the others. */
 export type Lane = Priority | 'retry';
 
 export const LANES: readonly Lane[] = ['user', 'routine', 'retry'];

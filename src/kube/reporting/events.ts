@@ -33,7 +33,7 @@ export interface EventNote {
   readonly reason: string;
   /** One sentence; truncated to 1024 characters. */
   readonly message: string;
-  /** It records an act that cannot be seen again later. Its sender limits the rate of these. */
+  /** It reports an act that cannot be seen again later. Its sender limits the rate of these. */
   readonly isKept?: boolean;
 }
 
@@ -64,7 +64,7 @@ const SEND_TRIES_MAX = 3;
 const RETRY_PAUSE_MS = 1_000;
 
 /**
- * Records events for people. A repetition increases the count of the existing event. Recording never throws and never
+ * Reports events for people. A repetition increases the count of the existing event. Reporting never throws and never
  * waits; events beyond an object's rate or the backlog are dropped and counted.
  */
 export class EventRecorder {
@@ -104,7 +104,7 @@ export class EventRecorder {
     this.wake?.();
   }
 
-  /** Sends recorded events until the signal is aborted, and drops the rest. Call it once. */
+  /** Sends queued events until the signal is aborted, and drops the rest. Call it once. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const next = this.backlog.values().next();
@@ -121,7 +121,7 @@ export class EventRecorder {
     }
   }
 
-  /** Resolves when all recorded events were sent or given up, for an orderly shutdown. */
+  /** Resolves when all queued events were sent or given up, for an orderly shutdown. */
   async flush(signal: AbortSignal): Promise<void> {
     if (this.backlog.size === 0 && !this.sending) return;
     await untilAborted(new Promise<void>((resolve) => this.idleWaiters.push(resolve)), signal);

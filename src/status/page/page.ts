@@ -10,7 +10,7 @@ import { totalOf } from '../model/worst.ts';
 import { grid } from './grid.ts';
 import { document, html, type Html, link, mark, note } from './parts.ts';
 
-/** Clusters that are shown in full. The others are behind their link. */
+/** Clusters that are shown in full. The others get only a link. */
 const CLUSTERS_MAX = 5;
 
 const HEADINGS: Readonly<Record<Question, string>> = {

@@ -80,7 +80,7 @@ ${body}
 `.markup;
 }
 
-/** Links change only the query, so they work behind a proxy that adds a path. */
+/** Links change only the query, so they work through a proxy that adds a path. */
 export function link(query: Readonly<Record<string, string>>): string {
   return `?${new URLSearchParams(query).toString()}`;
 }

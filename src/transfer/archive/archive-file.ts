@@ -19,7 +19,7 @@ export interface ArchiveFileOptions {
 /**
  * Writes a file durably and completely, or not at all. The output of `produce` goes to a hidden
  * `.<name>.<random>.partial` in the same directory, which is renamed when `produce` has returned and removed when it
- * has failed; only a killed process leaves it behind. Blocks of zeros become holes. Failures: `PathExists`,
+ * has failed; only a killed process leaves it there. Blocks of zeros become holes. Failures: `PathExists`,
  * `DirectoryMissing`, `DiskFull`, `DiskFailed`, and those of `produce`.
  */
 export async function writeArchiveFile<Output>(

@@ -38,7 +38,7 @@ export interface UploadedWal {
   /** End of the whole segments. */
   readonly toLsn: Lsn;
   readonly walSegmentSize: number;
-  /** The segment behind them. */
+  /** The segment after them. */
   readonly partial:
     | { readonly name: string; readonly term: Term; readonly flushLsn: Lsn; readonly commitLsn: Lsn }
     | undefined;
@@ -212,7 +212,7 @@ async function findCluster(
   return undefined;
 }
 
-/** The first record: behind the rest of an earlier one, or behind zeros if this is the beginning of the timeline. */
+/** The first record: after the rest of an earlier one, or after zeros if this is the beginning of the timeline. */
 async function findStart(
   objects: UploadedObjects,
   { fromLsn, walSegmentSize }: UploadedWal,

@@ -47,7 +47,7 @@ class PatchedCopy {
     this.signal = signal;
   }
 
-  /** Returns the range behind its first segment. */
+  /** Returns the range after its first segment. */
   async completeSegment(range: RecordRange): Promise<RecordRange> {
     let checked = await this.check(range);
     while (checked.fault !== undefined) {

@@ -51,7 +51,7 @@ export interface SegmentMember extends TarMember {
 }
 
 /**
- * Reads the entries behind the control file. They must be consecutive segments of full size, from the first that the
+ * Reads the entries after the control file. They must be consecutive segments of full size, from the first that the
  * control file needs, and nothing else. Whether they reach far enough is checked later.
  */
 export class SegmentMembers {

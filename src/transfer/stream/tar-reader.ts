@@ -72,7 +72,7 @@ export class TarReader implements ArchiveReader {
     }
   }
 
-  /** Only zeros may follow the marker; some writers add them to fill a record. */
+  /** Only zeros may follow the marker; some writers add them as padding. */
   private async skipToEnd(): Promise<void> {
     let skipped = 0;
     for (let piece = await this.take(Infinity); piece !== undefined; piece = await this.take(Infinity)) {

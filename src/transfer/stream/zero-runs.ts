@@ -4,7 +4,7 @@ import type { SnapshotBody } from './watched-body.ts';
 /**
  * The content coding of snapshots between two agents: the unused rest of a segment, which is most of an idle timeline,
  * shrinks to eight bytes. The recipient offers it in `accept-encoding`, the donor confirms it in `content-encoding`;
- * safekeepers know neither. The body is a sequence of records. Each begins with a little-endian u32: a value n from 1
+ * safekeepers know neither. The body is a sequence of entries. Each begins with a little-endian u32: a value n from 1
  * to 2^31 − 1 is followed by n literal bytes; a value of 2^31 + n stands for n bytes of zero.
  */
 export const ZERO_RUNS = 'x-zero-runs';
@@ -13,7 +13,7 @@ const RUN = 2 ** 31;
 const HEADER_BYTES = 4;
 /** Zeros are searched in blocks. Other data costs only a look at the first bytes of each block. */
 const BLOCK_BYTES = 16 * 1024;
-/** Up to this size a copy behind the header costs less than another write to the socket. */
+/** Up to this size copying the bytes after the header costs less than another write to the socket. */
 const JOINED_BYTES_MAX = 32 * 1024;
 
 /**
@@ -78,13 +78,13 @@ export function decodeZeroRuns(body: SnapshotBody, zeros: Uint8Array): SnapshotB
 
 /**
  * Decodes a body; runs are returned as parts of `zeros`. Throws a Failure `InvalidSnapshot` for a body that ends within
- * a record, or a record of length 0. A piece is valid until the next one is requested.
+ * an entry, or an entry of length 0. A piece is valid until the next one is requested.
  */
 export class ZeroRunDecoder implements AsyncIterableIterator<Uint8Array> {
   private readonly body: AsyncIterator<Uint8Array>;
   private readonly zeros: Uint8Array;
   private chunk: Uint8Array = new Uint8Array(0);
-  /** Literal bytes of the current record that were not read yet. */
+  /** Literal bytes of the current entry that were not read yet. */
   private literalLeft = 0;
   private runLeft = 0;
   private header = 0;

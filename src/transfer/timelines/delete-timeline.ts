@@ -137,7 +137,7 @@ async function lockControlFile({ timeline }: DeletionMark, signal: AbortSignal):
 
 /**
  * Call it only under the lock. A link is removed, its target stays, as with safekeepers: the target may be another live
- * timeline. The same holds behind a tenant's link, unless the timeline was loaded as this tenant's.
+ * timeline. The same holds below a tenant's link, unless the timeline was loaded as this tenant's.
  */
 async function takeAway(map: TimelineMap, id: TenantTimelineId, { timeline }: DeletionMark): Promise<DeleteOutcome> {
   const { files } = map;

@@ -47,7 +47,7 @@ export class Tombstones {
     this.sizeBytesMax = sizeBytesMax;
   }
 
-  /** `sizeBytesMax` limits the file; a record needs about 90 bytes. */
+  /** `sizeBytesMax` limits the file; an entry needs about 90 bytes. */
   static async open(
     files: FileSystem,
     dataDirectory: string,
@@ -118,7 +118,7 @@ export class Tombstones {
   private async write(line: Buffer): Promise<void> {
     if (this.sizeBytes + line.length > this.sizeBytesMax) await this.compact(line.length);
     await using file = await this.files.open(this.path, 'Update');
-    // A failed append may have left bytes behind.
+    // A failed append may have left bytes in the file.
     await file.truncate(this.sizeBytes);
     await file.writev([line], this.sizeBytes);
     await file.sync();
@@ -173,7 +173,7 @@ async function syncFile(files: FileSystem, path: string): Promise<void> {
 
 /** The complete lines. A crash may have cut off the last append, which then was never confirmed. */
 function wholeLines(text: string): string[] {
-  // Text behind the last line feed is incomplete.
+  // Text after the last line feed is incomplete.
   const lines = text.split('\n').slice(0, -1);
   // The file had grown, but one of its pages was not written.
   if (lines.at(-1)?.includes('\0') === true) lines.pop();
