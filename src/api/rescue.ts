@@ -4,7 +4,7 @@ import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
 import { LOST_BRANCHES_MAX } from '../domain/rescue/branches.ts';
 import { type EarlierPlan, lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
-import type { ComputeState, Rescue, RescuePhase } from '../domain/rescue/rescue.ts';
+import type { ComputeState, RescuePhase } from '../domain/rescue/rescue.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
 import { bounds } from './bounds.ts';
@@ -25,7 +25,7 @@ import {
 import { atomicList } from './lists.ts';
 import { invocationSchema } from './command.ts';
 
-// A rescue as the status stores it, and a seed as the roster names it.
+// A rescue as the status stores it, and a seed as the roster names it. stored-rescue.ts converts a rescue that was decided.
 
 export type RescueEntry = z.output<typeof rescueSchema>;
 export type RescueNotes = z.output<typeof rescueNotesSchema>;
@@ -225,64 +225,13 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
   };
 }
 
-export function rescueEntry(rescue: Rescue): RescueEntry {
-  const { phase, sinceMs, checkpointTimeout, isReplayed, term, compute } = rescue;
-  const entry = planEntry(rescue);
-  return {
-    ...entry,
-    // Remote storage has given what it had, and a compute that goes on has sent the rest.
-    ...(isReplayed ? { walLostBytes: planEntry({ ...rescue, remoteLsn: undefined }).walLostBytes } : {}),
-    ...(compute === 'Resumed' ? { walLostBytes: toCount(rescue.replacedBytes) } : {}),
-    phase,
-    startedAt: new Date(rescue.startedMs).toISOString(),
-    since: new Date(sinceMs).toISOString(),
-    checkpointTimeout,
-    isReplayed: isReplayed || undefined,
-    term: String(term),
-    compute,
-    refusal: rescue.refusal,
-  };
-}
-
-export function rescueNotes({ keepsEmptyRecords, hadQuorum, ownTerm }: Rescue): RescueNotes {
-  return { keepsEmptyRecords: keepsEmptyRecords || undefined, hadQuorum, ownTerm: ownTerm?.toString() };
-}
-
-/** Undefined for a plan that waits for its decision. */
-export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}): Rescue | undefined {
-  if (entry === undefined || entry.phase === 'Planned') return undefined;
-  const { phase, hasCompute, checkpointTimeout, compute } = entry;
-  return {
-    ...boundPartsOf(entry),
-    phase,
-    hasCompute,
-    checkpointTimeout,
-    compute,
-    startedMs: Date.parse(entry.startedAt ?? entry.since ?? '') || 0,
-    sinceMs: Date.parse(entry.since ?? '') || 0,
-    survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
-    lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
-    source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
-    keepsEmptyRecords: notes.keepsEmptyRecords === true,
-    hadQuorum: notes.hadQuorum,
-    ownTerm: parseTerm(notes.ownTerm ?? ''),
-    replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
-    remoteLsn: parseLsn(entry.remoteLsn ?? ''),
-    readsPartialSegments: entry.readsPartialSegments === true,
-    absent: entry.absent.map(toSafekeeperId),
-    deletes: entry.deletes.map(toSafekeeperId),
-    isReplayed: entry.isReplayed ?? false,
-    term: parseTerm(entry.term ?? '') ?? INITIAL_TERM,
-  };
-}
-
 /** What the next plan has to know of a stored one that was not carried out. */
 export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | undefined {
   if (entry?.phase !== 'Planned' && entry?.phase !== 'Abandoned') return undefined;
   return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
 }
 
-function boundPartsOf({
+export function boundPartsOf({
   id,
   keepLsn = '',
   committedLsn,

@@ -6,8 +6,10 @@ import { remember, EMPTY_MEMORY } from '../../src/domain/recovery/recovery-memor
 import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { planRescue, type RescueInput } from '../../src/domain/rescue/rescue-plan.ts';
 import { nextRescueStep } from '../../src/domain/rescue/rescue-step.ts';
-import { beginRescue, type Rescue, type RescueStep } from '../../src/domain/rescue/rescue.ts';
+import type { Rescue } from '../../src/domain/rescue/rescue.ts';
 import { type Seed, writerOf } from '../../src/domain/rescue/seed.ts';
+import type { RescueStep } from '../../src/domain/rescue/steps.ts';
+import { beginRescue } from '../../src/domain/rescue/transitions.ts';
 
 // A timeline that has lost all three replicas. The shipped planner rescues it, in every order of its steps, those of a running
 // compute (pgxn/neon/walproposer.c) and those of a pageserver. All of the planner's timers have always run out, so nothing
@@ -163,7 +165,8 @@ function knock(state: State, index: number): string | undefined {
   const replica = replicas[index]!;
   if (typeof replica !== 'object') return undefined;
   // The assumption "A compute shows itself" in docs/internals/safety.md.
-  if (replica.isBorrowed && Number(rescue?.term) !== compute.lastElected) return undefined;
+  if (replica.isBorrowed && !(rescue?.way === 'Pageserver' && Number(rescue.term) === compute.lastElected))
+    return undefined;
   replica.hasMetCompute = true;
   const restart = () =>
     Object.assign(compute, {

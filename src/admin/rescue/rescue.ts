@@ -3,6 +3,7 @@ import { annotations, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { countOf } from '../../base/text.ts';
+import { rescueOf } from '../../api/stored-rescue.ts';
 import { mayRetire } from '../../domain/rescue/rescue-step.ts';
 import { isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';
 import { nameSafekeepers } from '../../status/model/words.ts';
@@ -92,13 +93,14 @@ function caseToEnd(
   order: 'Cancel' | 'Retire',
   automatic: Survey['automatic'],
 ): Case | undefined {
-  const { phase = 'Planned', refusal, isReplayed = false } = timeline.status?.rescue ?? {};
+  const { phase = 'Planned', refusal } = timeline.status?.rescue ?? {};
   if (order === 'Retire') return mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
   if (phase === 'Planned' || !isUnderWay({ phase })) {
     const mayBegin = hasOpenDecision(timeline) || automatic.has(timeline.spec.clusterRef.name);
     return mayBegin ? { timeline, result: 'Ready' } : undefined;
   }
-  return mayCancel({ phase, isReplayed })
+  const begun = rescueOf(timeline.status?.rescue);
+  return begun !== undefined && mayCancel(begun)
     ? { timeline, result: 'Ready' }
     : { timeline, result: 'Refused', note: { problem: 'It is past its point of no return.' } };
 }

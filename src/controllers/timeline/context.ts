@@ -2,7 +2,7 @@ import { isMadeByInventory } from '../../api/names.ts';
 import { parseTimelineSpec, parseTimelineStatus } from '../../api/parse.ts';
 import { describePause, endsAfterMs, readPause } from '../../api/pause.ts';
 import { effectiveRecovery } from '../../api/recovery.ts';
-import { rescueOf } from '../../api/rescue.ts';
+import { rescueOf } from '../../api/stored-rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';

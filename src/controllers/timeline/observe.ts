@@ -61,7 +61,7 @@ async function read(
 ): Promise<Observation> {
   const reads = await withSurvivorLast(context, await readAll(context, ids, signal), signal);
   const { rescue } = context;
-  return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.survivor === undefined
+  return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.way === 'Pageserver'
     ? withoutTraces(reads)
     : reads;
 }

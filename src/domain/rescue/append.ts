@@ -1,14 +1,17 @@
 import { fenceTerm } from '../term.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import type { RescueInput } from './rescue-plan.ts';
-import { isSilent, presentOf, type Rescue, type RescueStep, save } from './rescue.ts';
+import { isSilent, presentOf } from './present.ts';
+import type { PageserverRescueIn } from './rescue.ts';
+import type { RescueStep } from './steps.ts';
 import { finish, requireQuorum, seededOf } from './take-over.ts';
+import { save } from './transitions.ts';
 
 /**
  * Postgres starts only where the pageserver knows the previous record, and a crash makes it forget that. So the rescue is elected
  * like a compute, and writes one record without data. Each attempt writes the same bytes, and only on seeds without other WAL.
  */
-export function append(input: RescueInput, rescue: Rescue): RescueStep {
+export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;
   const { lsn, ownTerm } = rescue;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
@@ -23,7 +26,7 @@ export function append(input: RescueInput, rescue: Rescue): RescueStep {
   const highest = highestTerm(replicas);
   // Whoever was elected later has taken the record over, or has written others.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
-  if (isDeposed && written.length === 0) return save(rescue, { ownTerm: fenceTerm(highest, wallTimeMs) });
+  if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);
   if (isDeposed || !isOurs || statuses.every(({ commitLsn }) => commitLsn > lsn)) return { kind: 'Wait', on: 'Ingest' };
   const ids = seeded.map(({ id }) => id);

@@ -5,19 +5,21 @@ import { forkBetween, type Log, relate } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import { isUnheard, type RescueInput } from './rescue-plan.ts';
-import { enter, type Rescue, type RescueStep, save } from './rescue.ts';
+import type { SurvivorRescue, SurvivorRescueIn } from './rescue.ts';
+import type { RescueStep } from './steps.ts';
+import { abandon, enterWithSurvivor, save } from './transitions.ts';
 
 // The phases of a rescue that copies a survivor.
 
-export function uploadBeforeCopy(input: RescueInput, rescue: Rescue): RescueStep {
+export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'Uploading'>): RescueStep {
   const { pageserver, emptyRecords } = input;
   const survivor = survivorOf(input, rescue);
   if (survivor !== undefined && isUnheard(survivor)) return { kind: 'Wait', on: 'Member', id: survivor.id };
   const status = survivor?.status;
-  if (status === undefined || status.flushLsn < rescue.keepLsn) return enter(input, rescue, 'Abandoned');
+  if (status === undefined || status.flushLsn < rescue.keepLsn) return abandon(input, rescue);
   if (pageserver.kind === 'Unknown') return { kind: 'Wait', on: 'Pageserver' };
   if (!isExposedToCrash(input, status) || emptyRecords === 'Needed')
-    return enter(input, rescue, 'Copying', { lsn: status.flushLsn });
+    return enterWithSurvivor(input, rescue, { phase: 'Copying', hadQuorum: false, lsn: status.flushLsn });
   return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
 }
 
@@ -29,16 +31,16 @@ function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log):
   return uploadedLsn < survivor.timelineStartLsn || forks.some(({ lsn }) => uploadedLsn <= lsn && lsn < lowestLsn);
 }
 
-export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
+export function copySurvivor(input: RescueInput, rescue: SurvivorRescueIn<'Copying'>): RescueStep {
   const { replicas, members } = input;
   const survivor = survivorOf(input, rescue);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
-  if (present.every(isWitness)) return enter(input, rescue, 'Done');
+  if (present.every(isWitness)) return enterWithSurvivor(input, rescue, { phase: 'Done', hadQuorum: rescue.hadQuorum });
   if (hasWitnessBound(members, witnessesOf(replicas))) return copyFromQuorum(input, rescue, present);
-  if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
+  if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return abandon(input, rescue);
   const silent = [survivor, ...present].find(isUnheard);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
-  if (rescue.hadQuorum === true) return enter(input, rescue, 'Abandoned');
+  if (rescue.hadQuorum) return abandon(input, rescue);
   const rival = present.find((replica) => outranks(input, replica, survivor));
   if (rival !== undefined) return remove(input, rival);
   const [bad] = present.filter((replica) => !isWitness(replica));
@@ -52,8 +54,12 @@ function isBeingRefilled({ memory, nowMs }: RescueInput, { id, state, status }: 
   return status !== undefined && state !== 'Damaged' && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS;
 }
 
-function copyFromQuorum(input: RescueInput, rescue: Rescue, present: readonly Replica[]): RescueStep {
-  if (rescue.hadQuorum !== true) return save(rescue, { hadQuorum: true });
+function copyFromQuorum(
+  input: RescueInput,
+  rescue: SurvivorRescueIn<'Copying'>,
+  present: readonly Replica[],
+): RescueStep {
+  if (!rescue.hadQuorum) return save({ ...rescue, hadQuorum: true });
   return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
 }
 
@@ -89,6 +95,6 @@ function remove({ managed }: RescueInput, { id }: Replica): RescueStep {
   return managed.includes(id) ? { kind: 'Restart', id, seed: undefined } : { kind: 'MoveAway', id };
 }
 
-function survivorOf({ replicas }: RescueInput, { survivor }: Rescue): Replica | undefined {
+function survivorOf({ replicas }: RescueInput, { survivor }: SurvivorRescue): Replica | undefined {
   return replicas.find(({ id }) => id === survivor);
 }

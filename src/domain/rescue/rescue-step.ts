@@ -4,53 +4,63 @@ import { append } from './append.ts';
 import { hasSuccessor } from './branches.ts';
 import { copySurvivor, uploadBeforeCopy } from './copy-survivor.ts';
 import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
-import {
-  awaitsCompute,
-  enter,
-  isUnderWay,
-  mayCancel,
-  presentOf,
-  type Rescue,
-  type RescuePhase,
-  type RescueStep,
-} from './rescue.ts';
-import { feed, probe, replay, seed, upload } from './reseed.ts';
+import { presentOf } from './present.ts';
+import { awaitsCompute, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
+import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
 import { isRelay } from './seed.ts';
+import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
+import { abandon, enter, retire } from './transitions.ts';
 
 // The next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each follows from what is observed now
 // and from what the status has stored, so another operator goes on where one has crashed.
-
-type Phase = (input: RescueInput, rescue: Rescue) => RescueStep | undefined;
-
-const PHASES: Readonly<Record<RescuePhase, Phase>> = {
-  Uploading: (input, rescue) => (rescue.survivor === undefined ? upload : uploadBeforeCopy)(input, rescue),
-  Feeding: feed,
-  Copying: copySurvivor,
-  Probing: probe,
-  Replaying: replay,
-  Seeding: seed,
-  Resuming: resume,
-  Appending: append,
-  Done: awaitCompute,
-  Abandoned: () => undefined,
-  Retired: () => undefined,
-};
 
 /** Refusals after which the timeline cannot go on under its id. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);
 
 /** A pure function. Undefined when the rescue has ended, and nothing is left to do. */
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
-  const step = resetGeneration(input, rescue) ?? interrupt(input, rescue) ?? stepOfPhase(input, rescue);
-  return resetSetting(rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? retire(input, rescue, step) ?? step;
+  const step =
+    resetGeneration(input, rescue) ??
+    interrupt(input, rescue) ??
+    unlessInVain(input, rescue, stepOfPhase(input, rescue));
+  return (
+    resetSetting(rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? retireIfGivenUp(input, rescue, step) ?? step
+  );
+}
+
+function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+  switch (rescue.phase) {
+    case 'Uploading':
+      return rescue.way === 'Survivor' ? uploadBeforeCopy(input, rescue) : upload(input, rescue);
+    case 'Copying':
+      return copySurvivor(input, rescue);
+    case 'Feeding':
+      return feed(input, rescue);
+    case 'Probing':
+      return probe(input, rescue);
+    case 'Replaying':
+      return replay(input, rescue);
+    case 'Finalizing':
+      return finalize(input, rescue);
+    case 'Seeding':
+      return seed(input, rescue);
+    case 'Resuming':
+      return resume(input, rescue);
+    case 'Appending':
+      return append(input, rescue);
+    case 'Done':
+      return rescue.way === 'Survivor' ? undefined : awaitCompute(input, rescue);
+    case 'Abandoned':
+    case 'Retired':
+      return undefined;
+  }
 }
 
 /** A member that was replaced since the decision never responds again. It takes a new decision to give that up. */
-function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined {
-  const step = PHASES[rescue.phase](input, rescue);
+function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
-  return isInVain === true ? enter(input, rescue, 'Abandoned') : step;
+  return isInVain === true ? abandon(input, rescue) : step;
 }
 
 /** Most of many timelines have nothing to upload, and need not store that they would. */
@@ -71,15 +81,16 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 }
 
 /** A compute may reach the safekeepers long after the others, if it caches their addresses. */
-function awaitCompute(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
-    ? enter(input, rescue, 'Resuming', { startedMs: input.wallTimeMs })
+    ? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed, startedMs: input.wallTimeMs })
     : undefined;
 }
 
-function resetGeneration({ observation }: RescueInput, { term }: Rescue): RescueStep | undefined {
+function resetGeneration({ observation }: RescueInput, rescue: Rescue): RescueStep | undefined {
   const borrowed = answersOf(observation).find(({ status }) => status.hasBorrowedGeneration === true);
   if (borrowed === undefined) return undefined;
+  const { term = INITIAL_TERM } = (rescue.way === 'Pageserver' ? rescue : rescue.detour) ?? {};
   const writer = isRelay(borrowed.status) ? INITIAL_TERM : term;
   return { kind: 'ResetGeneration', id: borrowed.id, lsn: borrowed.status.timelineStartLsn, writer, vote: writer };
 }
@@ -91,9 +102,10 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const isCancelled = decision?.order === 'Cancel' && decision.id === rescue.id && mayCancel(rescue);
   // The decision knew nothing of a second history.
   const isOverruled = input.baseline?.conflict !== undefined;
-  if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return enter(input, rescue, 'Abandoned');
-  if (ancestry?.lostWith !== undefined) return enter(input, rescue, 'Retired', { refusal: 'BranchPointLost' });
-  return ancestry !== undefined && rescue.phase === 'Uploading' ? { kind: 'Wait', on: 'Ancestor' } : undefined;
+  if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
+  if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
+  const isUploading = rescue.phase === 'Uploading' || rescue.phase === 'Finalizing';
+  return ancestry !== undefined && isUploading ? { kind: 'Wait', on: 'Ancestor' } : undefined;
 }
 
 /** An operator that has just started waits once more for the end of a replay, before it goes on with the upload. */
@@ -112,8 +124,8 @@ function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | 
   return excluded === undefined ? undefined : { kind: 'Reopen', id: excluded.id };
 }
 
-function retire(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
+function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const refusal =
     step?.kind === 'Refuse' ? step.refusal : step?.kind === 'AppendRecord' ? 'NoPreviousRecord' : undefined;
-  return isGivenUp(input, rescue.id, refusal) ? enter(input, rescue, 'Retired', { refusal }) : undefined;
+  return isGivenUp(input, rescue.id, refusal) ? retire(input, rescue, refusal) : undefined;
 }

@@ -10,27 +10,22 @@ import { hasFed } from '../history/ingested.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import type { RescueInput } from './rescue-plan.ts';
-import {
-  COMPUTE_RECONNECT_MS,
-  enter,
-  hasWaited,
-  isSilent,
-  msInPhase,
-  type Present,
-  presentOf,
-  type Rescue,
-  type RescueStep,
-  save,
-} from './rescue.ts';
+import { hasWaited, isSilent, type Present, presentOf } from './present.ts';
+import { hasReplayed, mayHaveSeeds, msInPhase, type PageserverRescueIn } from './rescue.ts';
 import { hasGoneOn, isBeyond, isRelay, isRelayFrom, isSeed, type Seed } from './seed.ts';
-import { learnWriter, nameWriter } from './take-over.ts';
+import type { RescueStep } from './steps.ts';
+import { COMPUTE_RECONNECT_MS, learnWriter, nameWriter } from './take-over.ts';
+import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
 
 // The phases in which a timeline goes on from the pageserver: it gets all WAL that is left, uploads, and the members get seeds.
 
+type Reseeding = PageserverRescueIn<'Uploading' | 'Feeding' | 'Probing' | 'Replaying' | 'Finalizing' | 'Seeding'>;
+type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
+
 /** What these phases see, once the pageserver and all members have responded. */
-interface Scene {
+interface Scene<Current extends Reseeding = Reseeding> {
   readonly input: RescueInput;
-  readonly rescue: Rescue;
+  readonly rescue: Current;
   readonly position: PageserverPosition;
   readonly present: readonly Present[];
   readonly replicas: readonly Holder[];
@@ -55,67 +50,76 @@ const REPLAY_UNMOVED_MS = 60_000;
 const POD_AGE_MAX_MS = 15_000;
 
 /** The pageserver uploads its position, which is at least what the decision keeps. */
-export const upload = phase((scene) => {
-  const { input, rescue, position, present } = scene;
-  if (position.lowestLsn < rescue.keepLsn)
-    return enter(input, rescue, sourceOf(scene) === undefined ? 'Abandoned' : 'Feeding');
-  if (!isSaved(scene)) {
-    // A relay would send the dropped records again.
-    const relay = present.find(({ status }) => status !== undefined && isRelay(status));
-    return plant(scene, rescue.isReplayed ? relay : undefined) ?? forceUpload(scene);
-  }
-  if (!rescue.isReplayed && isRemoteWalForeign(scene))
-    return save(rescue, { isReplayed: true, remoteLsn: INVALID_LSN });
-  const hasRemoteWal = !rescue.readsPartialSegments && (rescue.remoteLsn ?? INVALID_LSN) > position.lowestLsn;
-  const next = rescue.isReplayed ? 'Seeding' : hasRemoteWal ? 'Replaying' : 'Probing';
-  return awaitRefill(scene) ?? enter(input, rescue, next, { lsn: position.lowestLsn });
+export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
+  const { input, rescue, position } = scene;
+  const { lowestLsn: lsn } = position;
+  if (lsn < rescue.keepLsn) return feedFromSource(scene);
+  if (!isSaved(scene)) return forceUpload(scene);
+  if (isRemoteWalForeign(scene)) return skipRemoteWal(rescue);
+  const { remoteLsn = INVALID_LSN } = rescue;
+  const hasRemoteWal = !rescue.readsPartialSegments && remoteLsn > lsn;
+  return (
+    awaitRefill(scene) ??
+    enter(input, rescue, hasRemoteWal ? { phase: 'Replaying', lsn, remoteLsn } : { phase: 'Probing', lsn })
+  );
 });
 
 /** The pageserver takes the WAL of a replica that is not copied. The record proves that WAL to be committed. */
-export const feed = phase((scene) => {
+export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
   const source = sourceOf(scene);
-  if (source === undefined || position.lowestLsn >= rescue.keepLsn) return enter(input, rescue, 'Uploading');
+  if (source === undefined || position.lowestLsn >= rescue.keepLsn) return returnToUpload(input, rescue);
   const lsn = rescue.keepLsn;
   return source.status.commitLsn < lsn ? { kind: 'SetCommit', id: source.id, lsn } : { kind: 'Wait', on: 'Ingest' };
 });
 
 /** One member gets a seed, and looks for later WAL in remote storage: its `restore` for all of it, its safekeeper for whole segments. */
-export const probe = phaseWithSeed((scene, first) => {
+export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first) => {
   const { input, rescue, seed } = scene;
   const { remoteLsn } = input;
   const planting = probeByRestore(scene, first) ?? plant(scene, first);
   if (planting !== undefined) return planting;
   if (remoteLsn === undefined) return { kind: 'Wait', on: 'Probe', id: first.id };
   return remoteLsn > seed.lsn
-    ? enter(input, rescue, 'Replaying', { remoteLsn })
-    : enter(input, rescue, 'Seeding', { remoteLsn, isReplayed: true });
+    ? enter(input, rescue, { phase: 'Replaying', remoteLsn })
+    : enter(input, rescue, { phase: 'Seeding', remoteLsn, isReplayed: true });
 });
 
 /** The relay stays until the pageserver has uploaded what it took, because a crash would lose that again. */
-export const replay = phaseWithSeed((scene, relay) => {
+export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, relay) => {
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
   // Only a probe can give a new relay its partial segment.
-  if (planting !== undefined && rescue.readsPartialSegments && (rescue.remoteLsn ?? 0n) % BigInt(SEGMENT_BYTES) !== 0n)
-    return enter(input, rescue, 'Uploading', { remoteLsn: undefined });
+  if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
+    return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
   if (!hasReplayEnded(scene, relay)) return { kind: 'Wait', on: 'Replay' };
-  if (isUploaded) return enter(input, rescue, 'Seeding', { isReplayed: true, lsn: lowestLsn });
+  if (isUploaded) return enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn: lowestLsn });
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
   const keepsEmptyRecords = input.emptyRecords === 'Needed';
   const lsn = keepsEmptyRecords ? lowestLsn : uploadedLsn;
-  return enter(input, rescue, 'Uploading', {
-    isReplayed: true,
+  return enter(input, rescue, {
+    phase: 'Finalizing',
     lsn,
     keepsEmptyRecords,
     keepLsn: minLsn(rescue.keepLsn, lsn),
   });
 });
 
+/** The pageserver uploads the final position, once remote storage has nothing more to give. */
+export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
+  const { input, rescue, position, present } = scene;
+  const { lowestLsn: lsn } = position;
+  if (lsn < rescue.keepLsn) return feedFromSource(scene);
+  if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
+  // A seed replaces the relay first. The relay would otherwise send WAL records again that the pageserver has dropped.
+  const relay = present.find(({ status }) => status !== undefined && isRelay(status));
+  return plant(scene, relay) ?? forceUpload(scene);
+});
+
 /** Every member gets a seed at the final position. */
-export const seed = phaseWithSeed((scene, first) => {
+export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // Only a running compute can level the shards.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
@@ -125,15 +129,15 @@ export const seed = phaseWithSeed((scene, first) => {
     );
   }
   const [planting] = [first, ...present].flatMap((member) => plant(scene, member) ?? []);
-  return planting ?? enter(input, rescue, 'Resuming');
+  return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
 
 /** Before each of these phases: all is read, and the plan is still the best one. */
-function phase(step: (scene: Scene) => RescueStep) {
-  return (input: RescueInput, rescue: Rescue): RescueStep => {
+function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
+  return (input: RescueInput, rescue: Current): RescueStep => {
     const { pageserver: position, observation, membership } = input;
     const news = learnWriter(input, rescue);
-    if (news !== undefined) return save(rescue, news);
+    if (news !== undefined) return save({ ...rescue, ...news });
     if (position.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
     if (membership === undefined) return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
     const present = inPlantingOrder(input, rescue);
@@ -152,7 +156,7 @@ function phase(step: (scene: Scene) => RescueStep) {
  * A waiting compute is elected by any majority. So replicas go first, which would make one with the first seed. Next is the
  * furthest snapshot under a seal, which `restore` then puts back while no other member can vote. Then come the disks that may hide one.
  */
-function inPlantingOrder(input: RescueInput, rescue: Rescue): Present[] {
+function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
   const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
   const mayHide = ({ id, status }: Present) => (status === undefined ? (input.uninspected ?? []).indexOf(id) : -1);
@@ -162,8 +166,8 @@ function inPlantingOrder(input: RescueInput, rescue: Rescue): Present[] {
 }
 
 /** Before each phase that plants seeds. One replica is no majority, so no compute starts while only `first` has one. */
-function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
-  return phase((scene) => {
+function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
+  return phase<Current>((scene) => {
     const { input, rescue, present, seed } = scene;
     const preparation = awaitRefill(scene) ?? uploadAgain(scene) ?? keepComputesAway(scene);
     if (preparation !== undefined) return preparation;
@@ -173,18 +177,20 @@ function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
     // A source would make a majority with another member's seed.
     const source = able.find(({ id }) => id === rescue.source);
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
-    return first === undefined ? enter(input, rescue, 'Abandoned') : step(scene, first);
+    return first === undefined ? abandon(input, rescue) : step(scene, first);
   });
 }
 
 /** A compute was elected on the seeds. Only the rescue can undo its exclusions. */
 function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
-  const hasSeeds = rescue.phase !== 'Uploading' && rescue.phase !== 'Feeding';
-  if (!hasSeeds || !replicas.some(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status)))
+  if (
+    !mayHaveSeeds(rescue) ||
+    !replicas.some(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status))
+  )
     return undefined;
   const excluded = present.find(({ isExcluded }) => isExcluded);
-  return plant(scene, excluded) ?? enter(input, rescue, 'Resuming');
+  return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
 }
 
 /** If the pageserver has uploaded nothing, the seeds begin where the old replicas do. Only terms and the record tell them apart. */
@@ -199,7 +205,8 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
  */
 function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
-  const { isReplayed, remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
+  const { remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
+  const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
   // What the rescue's own source has given the pageserver says nothing about a foreign log.
@@ -222,8 +229,8 @@ function followNewWal(scene: Scene): RescueStep | undefined {
   const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
   if (best === undefined) return undefined;
   return better.every(canFeed)
-    ? enter(input, rescue, 'Feeding', { source: best.id, keepLsn: soundEnd(input.baseline, best) })
-    : enter(input, rescue, 'Abandoned');
+    ? enter(input, rescue, { phase: 'Feeding', isReplayed, source: best.id, keepLsn: soundEnd(input.baseline, best) })
+    : abandon(input, rescue);
 }
 
 function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {
@@ -244,7 +251,7 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
     position.lowestLsn >= rescue.lsn &&
     replicas.some(({ status }) => isRelayFrom(status, seed));
   const isSettled = rescue.phase === 'Replaying' || isRelayed || (position.lowestLsn === rescue.lsn && isSaved(scene));
-  return isSettled ? undefined : enter(input, rescue, 'Uploading');
+  return isSettled ? undefined : returnToUpload(input, rescue);
 }
 
 /**
@@ -265,23 +272,35 @@ function keepComputesAway(scene: Scene): RescueStep | undefined {
   return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
 }
 
-function isProbedByRestore({ phase, readsPartialSegments }: Rescue): boolean {
+function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean {
   return phase === 'Probing' && readsPartialSegments;
 }
 
 /** Undefined when `restore` has found nothing, or is not to look. It plants a relay if it finds WAL, and nothing if it fails. */
-function probeByRestore({ input, rescue, seed }: Scene, { id, status }: Present): RescueStep | undefined {
+function probeByRestore(
+  { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
+  { id, status }: Present,
+): RescueStep | undefined {
   const { decision, readers } = input;
   if (!rescue.readsPartialSegments) return undefined;
   if (status !== undefined && isRelayFrom(status, seed))
-    return enter(input, rescue, 'Replaying', { remoteLsn: status.flushLsn });
+    return enter(input, rescue, { phase: 'Replaying', remoteLsn: status.flushLsn });
   const reader = readers?.get(id);
   const hasSeed = status !== undefined && isSeed(status, seed);
   if (hasSeed && reader?.hasAccess === true) return undefined;
   if (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id)
-    return save(rescue, { readsPartialSegments: false });
+    return save({ ...rescue, readsPartialSegments: false });
   if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true } };
   return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };
+}
+
+/** The pageserver is before `keepLsn`. Unless the source has that WAL, less is left than the decision keeps. */
+function feedFromSource(scene: Scene<Upload>): RescueStep {
+  const { input, rescue } = scene;
+  const source = sourceOf(scene);
+  return source === undefined
+    ? abandon(input, rescue)
+    : enter(input, rescue, { phase: 'Feeding', source: source.id, isReplayed: hasReplayed(rescue) });
 }
 
 /** The plan's source, while it has all that the decision keeps. */
@@ -299,7 +318,7 @@ function isSaved({ position, rescue }: Scene): boolean {
   return position.isUploaded || (rescue.keepsEmptyRecords && position.lowestLsn === rescue.lsn);
 }
 
-function forceUpload(scene: Scene): RescueStep {
+function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
   // A source would send the dropped records again.
@@ -307,17 +326,20 @@ function forceUpload(scene: Scene): RescueStep {
   // Only a seed gets past a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   if (source?.status.flushLsn === rescue.keepLsn && mayCopy && (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn)
-    return save(rescue, { survivor: source.id, source: undefined, deletes: [], readsPartialSegments: false });
+    return copyInstead(rescue, source.id);
   if (input.emptyRecords === 'Needed' || source !== undefined)
-    return save(rescue, { keepsEmptyRecords: true, lsn: position.lowestLsn });
-  if (rescue.keepLsn > position.uploadedLsn) return save(rescue, { keepLsn: position.uploadedLsn });
+    return save({ ...rescue, keepsEmptyRecords: true, lsn: position.lowestLsn });
+  if (rescue.keepLsn > position.uploadedLsn) return save({ ...rescue, keepLsn: position.uploadedLsn });
   return msInPhase(input, rescue) < DROP_AFTER_MS
     ? { kind: 'ForceUpload' }
     : { kind: 'ForceUpload', dropsEmptyRecords: true };
 }
 
-function hasReplayEnded({ input, rescue, position: { lowestLsn } }: Scene, relay: Present): boolean {
-  const leftBytes = (rescue.remoteLsn ?? lowestLsn) - lowestLsn;
+function hasReplayEnded(
+  { input, rescue, position: { lowestLsn } }: Scene<PageserverRescueIn<'Replaying'>>,
+  relay: Present,
+): boolean {
+  const leftBytes = rescue.remoteLsn - lowestLsn;
   const isShort = leftBytes < LONG_RECORD_BYTES;
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&

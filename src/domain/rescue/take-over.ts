@@ -10,33 +10,36 @@ import { lostBranchesAfter } from './branches.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { foreignTermOf } from './foreign-compute.ts';
 import { type RescueInput, showsCompute } from './rescue-plan.ts';
+import { hasWaited, isSilent, type Present, presentOf } from './present.ts';
 import {
-  COMPUTE_RECONNECT_MS,
   type ComputeState,
-  enter,
-  hasWaited,
-  isSilent,
+  mayHaveSeeds,
   msInPhase,
-  type Present,
-  presentOf,
-  type Rescue,
-  type RescueStep,
-  save,
+  type PageserverFacts,
+  type PageserverRescue,
+  type PageserverRescueIn,
 } from './rescue.ts';
 import { hasWal } from '../history/history.ts';
 import { hasGoneOn, isSeed } from './seed.ts';
+import type { RescueStep } from './steps.ts';
+import { abandon, enter, save } from './transitions.ts';
 
 // How a compute that has outlived the replicas goes on with the seeds.
 
+type Resuming = PageserverRescueIn<'Resuming'>;
+type Writer = Pick<PageserverFacts, 'term' | 'compute' | 'foreignTerm' | 'hasCompute'>;
+
+/** A running compute reaches a seed within this time, because it tries each safekeeper once a second. */
+export const COMPUTE_RECONNECT_MS = 3_000;
 const RESUME_MS_MAX = 20_000;
 
 /**
  * Postgres panics when its walproposer is elected with a log that another one has written last. So every seed names it, and
  * only then the fence has it elected again. It sends all WAL from the seeds' position.
  */
-export function resume(input: RescueInput, rescue: Rescue): RescueStep {
+export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   const news = learnWriter(input, rescue);
-  if (news !== undefined) return save(rescue, news);
+  if (news !== undefined) return save({ ...rescue, ...news });
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
   if (elected.length > 0) return awaitWal(input, rescue, elected);
@@ -53,30 +56,31 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
 }
 
 /** A new compute is elected without a fence. Behind one it would pass for the old compute, which alone brings branch points back. */
-function awaitNewCompute(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly = rescue.lostBranches.length > 0 && msInPhase(input, rescue) < COMPUTE_RECONNECT_MS;
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
 /** Seeds can be lost again before their fence. */
-function fenceSeeds(input: RescueInput, rescue: Rescue, present: readonly Present[], highest: Term): RescueStep {
+function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Present[], highest: Term): RescueStep {
   const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
   const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
   return lack ?? { kind: 'Fence', ids, term: fenceTerm(highest, input.wallTimeMs) };
 }
 
-function nameOnAll(input: RescueInput, rescue: Rescue, present: readonly Present[]): RescueStep {
+function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Present[]): RescueStep {
+  const { isReplayed } = rescue;
   const silent = present.find(({ status }) => status === undefined);
-  if (silent?.answer?.kind === 'NotFound') return enter(input, rescue, 'Seeding');
+  if (silent?.answer?.kind === 'NotFound') return enter(input, rescue, { phase: 'Seeding', isReplayed });
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
   const [naming] = present.flatMap(({ id, status }) =>
     status === undefined ? [] : (nameWriter(input, rescue, id, status) ?? []),
   );
-  return naming ?? enter(input, rescue, 'Resuming', { compute: 'Fenced' });
+  return naming ?? enter(input, rescue, { phase: 'Resuming', isReplayed, compute: 'Fenced' });
 }
 
 /** A compute was elected on the seeds. */
-function awaitWal(input: RescueInput, rescue: Rescue, elected: readonly Present[]): RescueStep {
+function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
   // A new compute that waits for a majority greets the first seed too. The old one is elected again only after the fence, or after
@@ -101,9 +105,9 @@ function awaitWal(input: RescueInput, rescue: Rescue, elected: readonly Present[
  * What a compute has waived must not be in the way of the next one: a shard that was ahead of the seeds has to go on with its
  * WAL, and without any, Postgres has to start at the seeds.
  */
-function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
+function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | undefined): RescueStep {
   const { pageserver } = input;
-  const { lsn, pageserverLsn = lsn } = rescue;
+  const { lsn, pageserverLsn = lsn, isReplayed } = rescue;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
   const statuses = presentOf(input, rescue).flatMap(({ status }) => status ?? []);
   const isLevel = pageserver.lowestLsn === pageserver.highestLsn;
@@ -114,23 +118,31 @@ function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | und
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
   // Another writer would end a compute whose cache may have the newest rows.
   const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
-  return isConnected ? { kind: 'Refuse', refusal: 'NoPreviousRecord' } : enter(input, rescue, 'Appending', { compute });
+  return isConnected
+    ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
+    : enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
 }
 
 /** Ends a rescue with seeds. Branches behind them are lost, unless the old compute has brought their history back. */
-export function finish(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
+export function finish(
+  input: RescueInput,
+  rescue: PageserverRescueIn<'Resuming' | 'Appending'>,
+  compute: ComputeState | undefined,
+): RescueStep {
   const commits = answersOf(input.observation).flatMap(({ status }) =>
     compute === 'Resumed' && hasGoneOn(status, rescue) ? status.commitLsn : [],
   );
   const lostBranches = lostBranchesAfter(input.pageserver, rescue, commits.reduce(maxLsn, rescue.lsn));
-  return requireQuorum(input, rescue) ?? enter(input, rescue, 'Done', { compute, lostBranches });
+  const ownTerm = rescue.phase === 'Appending' ? rescue.ownTerm : undefined;
+  const done = { phase: 'Done', isReplayed: rescue.isReplayed, ownTerm, compute, lostBranches } as const;
+  return requireQuorum(input, rescue) ?? enter(input, rescue, done);
 }
 
 /**
  * Undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver. Lost seeds may have had
  * commits, so that loss needs a new decision.
  */
-export function requireQuorum(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+export function requireQuorum(input: RescueInput, rescue: PageserverRescue): RescueStep | undefined {
   const { members, ingested } = input;
   const seeded = seededOf(input, rescue);
   const isReached = seeded.some(({ status }) => ingested === undefined || reachesPageserver(status, ingested));
@@ -143,24 +155,19 @@ export function requireQuorum(input: RescueInput, rescue: Rescue): RescueStep | 
   )
     return undefined;
   const silent = presentOf(input, rescue).find(isSilent);
-  return silent === undefined ? enter(input, rescue, 'Abandoned') : { kind: 'Wait', on: 'Member', id: silent.id };
+  return silent === undefined ? abandon(input, rescue) : { kind: 'Wait', on: 'Member', id: silent.id };
 }
 
 /** The members with a seed, or with a replica that continues one. */
-export function seededOf({ observation, members }: RescueInput, { lsn }: Rescue) {
+export function seededOf({ observation, members }: RescueInput, { lsn }: PageserverRescue) {
   return answersOf(observation).filter(({ id, status }) => members.all.includes(id) && status.timelineStartLsn >= lsn);
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */
-export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue> | undefined {
+export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
-  if (
-    rescue.phase !== 'Uploading' &&
-    rescue.phase !== 'Feeding' &&
-    statuses.some((status) => hasGoneOn(status, rescue))
-  )
-    return undefined;
+  if (mayHaveSeeds(rescue) && statuses.some((status) => hasGoneOn(status, rescue))) return undefined;
   const shown = foreignTermOf(input);
   const foreignTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
   const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
@@ -176,12 +183,12 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
   // A vote counts only for want of a history: a walproposer that has restarted asks for one in a term that it never wins.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
-  const news = { term, compute, foreignTerm, hasCompute };
+  const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
 /** The term of a Postgres that was elected before the seeds were planted: it has had their votes, and cannot write to them. */
-export function findCompute({ observation }: RescueInput, { lsn }: Rescue): Term | undefined {
+export function findCompute({ observation }: RescueInput, { lsn }: PageserverRescue): Term | undefined {
   const statuses = answersOf(observation).map(({ status }) => status);
   const met = statuses.filter(
     (status) =>
@@ -192,7 +199,7 @@ export function findCompute({ observation }: RescueInput, { lsn }: Rescue): Term
 }
 
 /** Between its greeting and its election, a new compute looks like the old one. But it needs a majority, and then gets further. */
-function mayBeElecting(input: RescueInput, rescue: Rescue): boolean {
+function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;
   const ids = seededOf(input, rescue).map(({ id }) => id);
   const ages = ids.flatMap((id) => memory.positions.get(id)?.metSinceMs ?? []).map((sinceMs) => nowMs - sinceMs);
@@ -202,7 +209,7 @@ function mayBeElecting(input: RescueInput, rescue: Rescue): boolean {
 /** Undefined when the seed names the writer. One that completes a majority first gets time for an election, whose result must stay. */
 export function nameWriter(
   input: RescueInput,
-  { lsn, term }: Rescue,
+  { lsn, term }: PageserverRescue,
   id: SafekeeperId,
   status: ReplicaStatus,
 ): RescueStep | undefined {

@@ -1,5 +1,6 @@
 import type { RescueEntry } from '../../api/rescue.ts';
 import { countOf } from '../../base/text.ts';
+import { rescueOf } from '../../api/stored-rescue.ts';
 import { mayCancel } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
@@ -142,8 +143,9 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
   ];
 }
 
-function untilWhen({ phase, survivor, isReplayed = false }: RescueEntry): string | false {
-  const isOpen = phase === 'Planned' || mayCancel({ phase, isReplayed });
+function untilWhen(entry: RescueEntry): string | false {
+  const [{ survivor }, begun] = [entry, rescueOf(entry)];
+  const isOpen = begun === undefined || mayCancel(begun);
   return isOpen && `with ${MENTIONS.cancelRescue}, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
 }
 

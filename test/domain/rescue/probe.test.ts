@@ -3,7 +3,7 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { parseDecision } from '../../../src/domain/rescue/decision.ts';
 import { planRescue, type RescueInput, restartsOf } from '../../../src/domain/rescue/rescue-plan.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
-import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
+import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
 import { LOST, NOW_MS, WALL_MS } from '../../support/domain/observations.ts';
 import { ALL_LOST, type Answers, situation, written } from '../../support/domain/rescues.ts';
 

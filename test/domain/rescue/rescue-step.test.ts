@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { rescueEntry } from '../../../src/api/rescue.ts';
+import { storeRescue } from '../../../src/api/stored-rescue.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-memory.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
-import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
+import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
 import { LOST, NOW_MS, observe, SILENT, WALL_MS } from '../../support/domain/observations.ts';
 import {
   ALL_LOST,
@@ -84,7 +84,7 @@ test("the tenant's setting is put back while the rescue waits for anything but t
 test('only a compute that was taken over makes up for a known loss', () => {
   const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
   const ended = (compute?: string) =>
-    rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue);
+    storeRescue(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue).entry;
   expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
   expect(ended('Found')).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
@@ -100,7 +100,7 @@ test('a new compute in the middle of its election is not taken for the old one',
   expect(stepAfter(3_000)).toMatchObject({ rescue: { compute: 'Found', term: 4n } });
   const elected = changed(written(1_100, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
   const step = stepAt({ 1: elected, 2: elected, 3: elected }, stored);
-  expect(rescueEntry(step!.rescue)).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
+  expect(storeRescue(step!.rescue).entry).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });
 
 test('a rescue whose compute is stuck ends only where the next one can start', () => {
@@ -207,7 +207,7 @@ test('of two replicas with a history that was given up, one is moved away where 
     { 1: other, 2: kept, 3: kept },
     { baseline: recordOf(kept, { decidedLsn: 1_000n }) },
   );
-  const rescue = { ...beginRescue(input, plan), phase: 'Copying', hadQuorum: true, survivor: 2n };
+  const rescue = { ...beginRescue(input, plan), way: 'Survivor', phase: 'Copying', hadQuorum: true, survivor: 2n };
   const step = (replicas: unknown) => nextRescueStep({ ...input, replicas, managed: [] }, rescue);
   expect(step(input.replicas)).toEqual({ kind: 'Copy' });
   expect(step([...input.replicas, { ...input.replicas[0], id: 4n }])).toEqual({ kind: 'MoveAway', id: 1n });

@@ -45,7 +45,7 @@ export async function gatherInput(
     cluster.spec.protection?.injectRestore === true
       ? members.all.filter((id) => cluster.repairOutlooks.isManaged(id))
       : [];
-  const mayPlant = pageserver.kind === 'Position' && rescue?.survivor === undefined;
+  const mayPlant = pageserver.kind === 'Position' && rescue?.way !== 'Survivor';
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
   const [remoteLsn, membership, hasLastingTombstones, emptyRecords, isNextRecordCut] = await Promise.all([
     mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,

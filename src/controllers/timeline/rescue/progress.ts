@@ -1,5 +1,6 @@
 import { cut } from '../../../api/bounds.ts';
-import { type RescueEntry, rescueEntry, rescueNotes, rescueOf } from '../../../api/rescue.ts';
+import type { RescueEntry } from '../../../api/rescue.ts';
+import { rescueOf, storeRescue } from '../../../api/stored-rescue.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
@@ -9,12 +10,13 @@ import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan
 import {
   acceptanceOf,
   awaitsCompute,
-  baselineAfter,
   isUnderWay,
   msInPhase,
   type Rescue,
-  type RescueStep,
+  shownPhaseOf,
 } from '../../../domain/rescue/rescue.ts';
+import { baselineAfter } from '../../../domain/rescue/rescued-baseline.ts';
+import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
 import { commandOf } from '../../../domain/advice.ts';
@@ -85,7 +87,9 @@ export function inProgress(
 ): Acted & { readonly rescuing: Rescuing } {
   const { rescue: before } = observed;
   const { times, restarts } = decided ?? {};
-  const entry = { ...rescueEntry(rescue), times, restarts };
+  const { entry: own, notes } = storeRescue(rescue);
+  const entry = { ...own, times, restarts };
+  const isSamePhase = before !== undefined && shownPhaseOf(before) === entry.phase;
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
@@ -104,11 +108,11 @@ export function inProgress(
     planned: { ...ordinary, plan, donor: undefined, missed: undefined },
     rescuing: {
       entry: { ...entry, ...(problem === undefined ? {} : stored(observed, problem)) },
-      notes: rescueNotes(rescue),
+      notes,
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
-      baseline: rescue.phase === before?.phase ? undefined : newBaseline(ordinary, input, rescue),
+      baseline: isSamePhase ? undefined : newBaseline(ordinary, input, rescue),
     },
   };
 }
@@ -214,7 +218,7 @@ function isOverdue(input: RescueInput, rescue: Rescue): boolean {
 /** A branch that waits for its ancestor must not hold back the restarts of that one. */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');
-  return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Seeding'].includes(phase);
+  return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Finalizing', 'Seeding'].includes(phase);
 }
 
 function describeProblem(

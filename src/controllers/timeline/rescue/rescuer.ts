@@ -12,7 +12,9 @@ import {
   restartsOf,
 } from '../../../domain/rescue/rescue-plan.ts';
 import { isGivenUp, nextRescueStep, skipUpload } from '../../../domain/rescue/rescue-step.ts';
-import { beginRescue, isUnderWay, mayCancel, type Rescue, type RescueStep } from '../../../domain/rescue/rescue.ts';
+import { isUnderWay, mayCancel, type Rescue, shownPhaseOf } from '../../../domain/rescue/rescue.ts';
+import type { RescueStep } from '../../../domain/rescue/steps.ts';
+import { beginRescue } from '../../../domain/rescue/transitions.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed } from '../steps.ts';
@@ -68,7 +70,7 @@ export class Rescuer {
     const given = isUnderWay(rescue) ? undefined : keepRetired(observed, decision.planned, ancestryOf(observed));
     if (given !== undefined || rescue === undefined || tracking.task !== undefined) return given;
     if (members === undefined)
-      return isUnderWay(rescue) && rescue.survivor === undefined
+      return isUnderWay(rescue) && rescue.way === 'Pageserver'
         ? { planned: decision.planned, rescuing: { entry: status.rescue } }
         : undefined;
     if (this.options.veto(observed) === undefined)
@@ -147,7 +149,7 @@ export class Rescuer {
     if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(rescue) };
     switch (step.kind) {
       case 'SaveState':
-        if (step.rescue.phase !== rescue.phase)
+        if (shownPhaseOf(step.rescue) !== shownPhaseOf(rescue))
           this.options.log.info(
             { ...correlation(observed), detail: describeStep(step, step.rescue, input) },
             'Rescue advanced',

@@ -10,7 +10,8 @@ import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
 import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/rescue.ts';
+import type { Rescue } from '../../../domain/rescue/rescue.ts';
+import type { RescueStep, RescueWait } from '../../../domain/rescue/steps.ts';
 import type { Observed } from '../steps.ts';
 import type { Action, Advice } from '../../../domain/advice.ts';
 import { setRecovery } from '../advise.ts';
@@ -254,6 +255,7 @@ function describeWait(
 function describePhase(rescue: Rescue): string {
   switch (rescue.phase) {
     case 'Uploading':
+    case 'Finalizing':
       return 'makes the pageserver upload its data to remote storage';
     case 'Feeding':
       return `gives the pageserver the WAL of safekeeper ${rescue.source}`;
@@ -262,11 +264,11 @@ function describePhase(rescue: Rescue): string {
     case 'Retired':
       return 'has given the timeline up';
     case 'Copying':
-      return `copies ${nameAll('safekeeper', [rescue.survivor ?? '?'])}`;
+      return `copies ${nameAll('safekeeper', [rescue.survivor])}`;
     case 'Probing':
       return 'looks for later WAL in remote storage';
     case 'Replaying':
-      return `gives the pageserver the WAL in remote storage, up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`;
+      return `gives the pageserver the WAL in remote storage, up to ${formatLsn(rescue.remoteLsn)}`;
     case 'Seeding':
       return `creates the replicas at ${formatLsn(rescue.lsn)}`;
     case 'Resuming':

@@ -1,0 +1,151 @@
+import { INVALID_LSN, parseLsn } from '../domain/lsn.ts';
+import { lostBytesOf } from '../domain/rescue/rescue-plan.ts';
+import {
+  type CommonFacts,
+  type Detour,
+  type Ended,
+  hasReplayed,
+  type PageserverRescue,
+  type Rescue,
+  shownPhaseOf,
+  type SurvivorRescue,
+} from '../domain/rescue/rescue.ts';
+import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
+import { toSafekeeperId } from './fields.ts';
+import { boundPartsOf, planEntry, type RescueEntry, type RescueNotes, toCount } from './rescue.ts';
+
+// Converts between a rescue and its flat form in `status.rescue` and `status.internal.rescue`, which all releases share. That form
+// has no way: a `survivor` implies it. Nor has it the phase `Finalizing`, which it stores as `Uploading` with `isReplayed`.
+
+export interface StoredRescue {
+  readonly entry: RescueEntry;
+  readonly notes: RescueNotes;
+}
+
+type Begun = RescueEntry & { readonly phase: Exclude<RescueEntry['phase'], 'Planned'> };
+
+export function storeRescue(rescue: Rescue): StoredRescue {
+  const plan =
+    rescue.way === 'Survivor'
+      ? { ...rescue, source: undefined, deletes: [], readsPartialSegments: false }
+      : { ...rescue, survivor: undefined };
+  const {
+    term = INITIAL_TERM,
+    compute,
+    keepsEmptyRecords,
+  } = (rescue.way === 'Survivor' ? rescue.detour : rescue) ?? {};
+  const isReplayed = hasReplayed(rescue);
+  // After the replay, `lsn` includes all remote WAL that could be used. A compute that has resumed has sent the rest.
+  const lostBytes =
+    compute === 'Resumed'
+      ? rescue.replacedBytes
+      : lostBytesOf(isReplayed ? { ...rescue, remoteLsn: undefined } : rescue);
+  return {
+    entry: {
+      ...planEntry(plan),
+      walLostBytes: toCount(lostBytes),
+      phase: shownPhaseOf(rescue),
+      startedAt: new Date(rescue.startedMs).toISOString(),
+      since: new Date(rescue.sinceMs).toISOString(),
+      checkpointTimeout: rescue.checkpointTimeout,
+      isReplayed: isReplayed || undefined,
+      term: String(term),
+      compute,
+      refusal: rescue.phase === 'Retired' ? rescue.refusal : undefined,
+    },
+    notes: {
+      keepsEmptyRecords: keepsEmptyRecords === true || undefined,
+      hadQuorum: ('hadQuorum' in rescue && rescue.hadQuorum) || undefined,
+      ownTerm: 'ownTerm' in rescue ? rescue.ownTerm?.toString() : undefined,
+    },
+  };
+}
+
+/**
+ * Undefined for a plan that waits for its decision. No release stores a phase of one way with the fields of the other. Such an entry
+ * counts as abandoned, because it does not say what was decided.
+ */
+export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}): Rescue | undefined {
+  if (entry === undefined || entry.phase === 'Planned') return undefined;
+  const begun = { ...entry, phase: entry.phase };
+  return entry.survivor === undefined
+    ? pageserverRescueOf(begun, notes)
+    : survivorRescueOf(begun, entry.survivor, notes);
+}
+
+function survivorRescueOf(entry: Begun, survivor: number, notes: RescueNotes): SurvivorRescue {
+  const { phase } = entry;
+  const learned = learnedOf(entry, notes);
+  const { term, compute, keepsEmptyRecords, isReplayed } = learned;
+  const hasLearned = term !== INITIAL_TERM || compute !== undefined || keepsEmptyRecords || isReplayed;
+  const facts = {
+    ...commonFactsOf(entry),
+    way: 'Survivor',
+    survivor: toSafekeeperId(survivor),
+    detour: hasLearned ? learned : undefined,
+  } as const;
+  if (phase === 'Uploading') return { ...facts, phase };
+  const hadQuorum = notes.hadQuorum === true;
+  if (phase === 'Copying' || phase === 'Done') return { ...facts, phase, hadQuorum };
+  return { ...facts, ...endOf(entry), hadQuorum };
+}
+
+function pageserverRescueOf(entry: Begun, notes: RescueNotes): PageserverRescue {
+  const { phase } = entry;
+  const { isReplayed, ...learned } = learnedOf(entry, notes);
+  const facts = {
+    ...commonFactsOf(entry),
+    ...learned,
+    way: 'Pageserver',
+    source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
+    deletes: entry.deletes.map(toSafekeeperId),
+    readsPartialSegments: entry.readsPartialSegments === true,
+  } as const;
+  const { source, remoteLsn } = facts;
+  const ownTerm = parseTerm(notes.ownTerm ?? '');
+  // A phase that lacks its field goes back to the upload, which finds the source or the remote WAL again.
+  const upload = { ...facts, phase: isReplayed ? 'Finalizing' : 'Uploading' } as const;
+  switch (phase) {
+    case 'Uploading':
+      return upload;
+    case 'Feeding':
+      return source === undefined ? upload : { ...facts, phase, source, isReplayed };
+    case 'Probing':
+      return { ...facts, phase };
+    case 'Replaying':
+      return remoteLsn === undefined ? upload : { ...facts, phase, remoteLsn };
+    case 'Seeding':
+    case 'Resuming':
+      return { ...facts, phase, isReplayed };
+    case 'Appending':
+    case 'Done':
+      return { ...facts, phase, isReplayed, ownTerm };
+    case 'Copying':
+    case 'Abandoned':
+    case 'Retired':
+      return { ...facts, ...endOf(entry), isReplayed, ownTerm };
+  }
+}
+
+function commonFactsOf(entry: RescueEntry): CommonFacts {
+  return {
+    ...boundPartsOf(entry),
+    lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
+    remoteLsn: parseLsn(entry.remoteLsn ?? ''),
+    hasCompute: entry.hasCompute,
+    replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
+    absent: entry.absent.map(toSafekeeperId),
+    startedMs: Date.parse(entry.startedAt ?? entry.since ?? '') || 0,
+    sinceMs: Date.parse(entry.since ?? '') || 0,
+    checkpointTimeout: entry.checkpointTimeout,
+  };
+}
+
+function learnedOf({ term = '', compute, isReplayed = false }: RescueEntry, notes: RescueNotes): Detour {
+  const keepsEmptyRecords = notes.keepsEmptyRecords === true;
+  return { term: parseTerm(term) ?? INITIAL_TERM, compute, keepsEmptyRecords, isReplayed };
+}
+
+function endOf({ phase, refusal }: RescueEntry): Ended {
+  return phase === 'Retired' ? { phase, refusal } : { phase: 'Abandoned' };
+}

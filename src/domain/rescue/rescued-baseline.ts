@@ -1,0 +1,54 @@
+import { soundEnd } from '../history/history.ts';
+import { acceptLog, type Baseline } from '../history/record.ts';
+import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
+import { NO_MEMBERSHIP } from '../membership.ts';
+import { answersOf } from '../observation.ts';
+import { isWitness, statusOf } from '../replicas/replica-state.ts';
+import type { RescueInput } from './rescue-plan.ts';
+import type { PageserverRescueIn, Rescue, SurvivorRescueIn } from './rescue.ts';
+
+/** The baseline that replaces the stored one when the rescue enters its phase. Undefined if the stored one stays. */
+export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | undefined {
+  if (rescue.phase === 'Copying') return baselineOfSurvivor(input, rescue);
+  return rescue.way === 'Pageserver' && rescue.phase === 'Done' ? baselineOfSeeds(input, rescue) : undefined;
+}
+
+/**
+ * By this baseline a replica that lacks commits of the survivor is no witness. A witness that has merely lagged stays one, unless
+ * the decision has given up members: then a majority may need its disk.
+ */
+function baselineOfSurvivor(
+  { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
+  rescue: SurvivorRescueIn<'Copying'>,
+): Baseline | undefined {
+  const status = statusOf(observation, rescue.survivor);
+  if (status === undefined) return undefined;
+  const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
+  const recordedLsn = minLsn(soundEnd(baseline, status), baseline?.endLsn ?? INVALID_LSN);
+  const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
+  const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
+  const lagging = rescue.absent.length === 0 ? replicas.filter(isWitness) : [];
+  const owedLsn = lagging.map((each) => soundEnd(accepted, each.status)).reduce(minLsn, accepted.endLsn);
+  return { ...accepted, commitLsn: owedLsn, generation: status.membership.generation, rescue: rescue.id };
+}
+
+function baselineOfSeeds(
+  { observation, membership, wallTimeMs }: RescueInput,
+  rescue: PageserverRescueIn<'Done'>,
+): Baseline {
+  const { id, lsn, term } = rescue;
+  const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === lsn);
+  const { generation } = seeded?.status.membership ?? membership ?? NO_MEMBERSHIP;
+  return {
+    startLsn: lsn,
+    commitLsn: lsn,
+    endLsn: lsn,
+    term,
+    terms: [],
+    generation,
+    readAtMs: wallTimeMs,
+    rescue: id,
+    decidedLsn: lsn,
+    resumedTerm: rescue.compute === 'Resumed' ? term : undefined,
+  };
+}
