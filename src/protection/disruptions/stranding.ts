@@ -50,7 +50,7 @@ function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
 
 function ofReferences({ missingReference }: Site): Obstacle[] {
   const message = `the new pod would not start without ${missingReference}`;
-  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create that PVC' }, isCertain: true }];
+  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create it' }, isCertain: true }];
 }
 
 function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstacle[] {
