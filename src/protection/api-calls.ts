@@ -31,7 +31,7 @@ export async function unlessForbidden<Value>(call: Promise<Value>): Promise<Valu
   }
 }
 
-/** Undefined when the object may not be read. */
+/** Returns `Missing` if the object does not exist, and undefined if reading it is forbidden. */
 export async function getIfPossible<T extends KubeObject>(
   client: Pick<KubeClient, 'get'>,
   type: ResourceType<T>,
@@ -63,7 +63,7 @@ export async function isAllowed(
     metadata: { name: '' },
     spec: { resourceAttributes },
   };
-  // An API without authorization has no reviews.
+  // An API server without authorization offers no access reviews, and allows everything.
   return (await unlessMissing(client.create<AccessReview>(ACCESS_REVIEWS, review, signal)))?.status?.allowed ?? true;
 }
 

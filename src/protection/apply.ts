@@ -19,7 +19,7 @@ export interface Applied {
   /** Name of the cluster's own budget, if it has one now. */
   readonly budget: string | undefined;
   readonly hasWrittenBudget: boolean;
-  /** What a policy has said against the budget. */
+  /** The message with which an admission policy has refused the budget. */
   readonly budgetRefusal: string | undefined;
   readonly registrations: Registrations | 'Kept';
   readonly restart: PodEvent | undefined;
@@ -32,7 +32,10 @@ export class Applier {
   private readonly options: ApplierOptions;
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
-  /** Monotonic. Set while a restart waits for reads, so that it gets its turn however long they take. */
+  /**
+   * Monotonic time at which a restart began to wait for fresh reads. It stays fixed, so that the wait ends however long
+   * they take.
+   */
   private readsSinceMs: number | undefined;
 
   constructor(options: ApplierOptions, watches: Watches) {
@@ -45,7 +48,8 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // An open budget selects by a label. So it opens after pods have got that, and closes before one loses it.
+    // An open budget (one that allows an eviction) selects pods by a label. So label the pods before it opens, and
+    // close it before a pod loses the label.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
@@ -96,7 +100,10 @@ export class Applier {
     return webhook === 'Keep' ? 'Kept' : await this.registrar.register(round, { ...observed, withheld }, webhook);
   }
 
-  /** Only the status of a timeline shows that its compute has lost a safekeeper, and a periodic read may be an hour old. */
+  /**
+   * Whether the safekeeper's timelines were read just now; if not, this requests the reads. Only a read shows that a
+   * compute has lost a safekeeper, and the last periodic one may be an hour old.
+   */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;
     const sinceMs = this.readsSinceMs ?? this.options.clock.monotonicMs() - READ_AGE_MS_MAX;

@@ -65,7 +65,9 @@ export class ClusterProtection {
     this.deadNodes = new DeadNodes(options);
   }
 
-  /** `object` has the newest status, written or not. `cluster` is undefined while it cannot be scanned. */
+  /**
+   * `object` has the newest status, even if that is not written yet. `cluster` is undefined while it cannot be scanned.
+   */
   async reconcile(
     object: SafekeeperCluster,
     spec: ClusterSpec,
@@ -125,7 +127,7 @@ export class ClusterProtection {
     };
   }
 
-  /** The next plan builds on what this one has changed. */
+  /** Remembers what this reconcile has changed, for the next plan. */
   private follow({ hasWrittenBudget, budgetRefusal, registrations }: Applied): void {
     this.observer.followBudget(hasWrittenBudget, budgetRefusal);
     if (budgetRefusal !== undefined) this.options.requestReconcile(STEP_MS);

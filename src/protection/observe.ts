@@ -94,7 +94,7 @@ export class Observer {
     };
   }
 
-  /** Undefined without the pods. */
+  /** Undefined if the pods could not be read. */
   // oxlint-disable-next-line complexity
   async observe(
     round: Round,
@@ -138,7 +138,10 @@ export class Observer {
     return { ...observed, ...(await this.readSuccessors(round, observed)) };
   }
 
-  /** After the budget was applied. A policy that refuses it may be newer than the last dry run. */
+  /**
+   * Call it after the budget was applied. A refusal repeats the dry run, because the policy may be newer than the last
+   * one.
+   */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
     if (refusal !== undefined && this.budgetRefusal === undefined) {
@@ -160,7 +163,8 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // A volume goes back only while its safekeeper is away, so only then `restore` needs the newest positions.
+    // While all safekeepers are up, older positions may stay in the rosters. A volume can be rolled back only while its
+    // safekeeper is away.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -182,7 +186,10 @@ export class Observer {
     return { refusedDryRun, rehearsals: tried?.map((each) => overruleByRealPods(view, each, refusedDryRun)) };
   }
 
-  /** A container that has responded once is at work, also when it is too busy for a scan. */
+  /**
+   * The pods whose `restore` has responded at least once. It still counts as working when it is too busy for a later
+   * scan.
+   */
   private followRestores(view: ClusterView, cluster: ScannedCluster | undefined): ReadonlySet<string> {
     const hasResponded = view.pods.filter(
       (pod) =>
@@ -195,11 +202,11 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
-    // The gate waits for the sites of all pods whose successors are tried.
+    // Read the sites before a restart: the gate waits for those of all pods whose replacements are tried in dry runs.
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
-      // No restart relies on a watch, which may lag.
+      // Read these again before a restart, because a watch may lag.
       this.recent.owners.forget();
       this.recent.budgets.forget();
     }
@@ -217,7 +224,10 @@ export class Observer {
     };
   }
 
-  /** For a finding's advice they are read again soon only if somebody has to remove an obstacle. */
+  /**
+   * Reads the sites. If they only serve a finding's advice, they are read often only while a person has to remove an
+   * obstacle.
+   */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
     const input = pods.map((pod) => [
@@ -236,7 +246,7 @@ export class Observer {
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
-    // Only a cluster that once found pods can have labelled any.
+    // Skip the check for a cluster that never had pods, because it cannot have labelled any.
     if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
     const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
     return await attempt(round, 'check permissions', () =>
@@ -247,7 +257,8 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Beside an older workload, a new pod would look outdated, and a guard that is turned off would leave outdated pods.
+    // Read the workloads again when pods or the spec change. Against an older workload a new pod would look outdated,
+    // and a guard that is turned off would release outdated pods.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
@@ -292,7 +303,7 @@ export class Observer {
     const closed = closedBudget(view, source.pods.selector, 'a dry run');
     const tryClosing = () => tryBudget(this.options.client, round.object, closed, round.signal);
     const lifetimeMs = protection === undefined ? SLOW_RECHECK_MS : BUDGET_TRIAL_MS;
-    // The real write reports any other error.
+    // Other errors are ignored here, because the real write reports them.
     const refusal = await this.recent.closing.get(closed.spec, lifetimeMs, tryClosing).catch(() => undefined);
     return { ...budgets, refusal: refusal ?? this.budgetRefusal };
   }

@@ -24,11 +24,11 @@ import type { RepairOutlook } from './scanned-cluster.ts';
 import { planWebhook } from './webhook-entries.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
-/** What should be so after this reconcile. */
+/** The desired state after this reconcile. */
 export interface Plan {
   readonly findings: readonly Finding[];
   readonly budget: BudgetPlan | 'Keep' | 'Remove';
-  /** In case the pods cannot be labelled. */
+  /** The budget to use if the pods cannot be labelled. */
   readonly unlabelledBudget: Plan['budget'];
   /** Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
@@ -36,11 +36,11 @@ export interface Plan {
   readonly withheld: ProtectionStatus['withheld'];
   readonly repairs: Repairs;
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
-  /** At most one pod goes. */
+  /** At most one pod is restarted. */
   readonly restart: Restart | undefined;
 }
 
-/** A pure function. */
+/** Decides everything for one reconcile. A pure function. */
 export function plan(seen: Observed): Plan {
   const withheld = planWithholding(seen, seen.generation);
   const findings = runChecks({ ...seen, withheld });
@@ -65,20 +65,29 @@ export function plan(seen: Observed): Plan {
   };
 }
 
-/** Without the admission policy evictions would come on top of the controllers' own deletions. */
+/**
+ * Without the admission policy the operator leaves rollouts alone, because its evictions would add to the controllers'
+ * own deletions.
+ */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
   return new Map([...rolloutStates].map(([pod, state]) => [pod, state === 'OnDelete' ? state : 'Released']));
 }
 
-/** Kubernetes evicts no pod that two budgets select, so ours gives way to another one, and the webhook stands in. */
+/**
+ * Removes our budget if another one selects the pods, because Kubernetes evicts no pod that two budgets select. The
+ * webhook then takes its role.
+ */
 function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
   const { budgets } = observed;
   if (budgets === undefined) return 'Keep';
   return budgets.foreign.length > 0 ? 'Remove' : planBudget(observed, mayLabel);
 }
 
-/** A repair is recorded in one reconcile, and carried out in a later one, when the budget is closed. */
+/**
+ * The pod to restart, if any. A repair is stored in one reconcile, and carried out in a later one, when the budget is
+ * closed.
+ */
 function planRestart(observed: Observed, { repair }: Repairs): Restart | undefined {
   const { status, mayChange } = observed;
   if (mayChange !== true) return undefined;
@@ -87,7 +96,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // A pod may be spared only for its repair, which is not planned until the end of the last one is recorded.
+  // No other restart while the stored repair changes. A pod may be dispensable only for its own repair, which is not
+  // planned until the end of the last one is stored.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -95,7 +105,10 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
   return restarts.find(({ heldBy }) => heldBy === undefined) ?? restarts[0];
 }
 
-/** Once the webhook knows that the successor gets no `restore`. */
+/**
+ * Deletes a pod that `restore` keeps from starting, once the webhook knows that the new pod must not get that
+ * container.
+ */
 function planTakingBack(observed: Observed): Restart | undefined {
   const { pod, safekeeper } = findStuck(observed) ?? {};
   return pod !== undefined && isWithheldFrom(observed.status.protection?.withheld, safekeeper)
@@ -119,7 +132,7 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
   );
 }
 
-/** Statuses of many timelines quote them, so those that pass get words that do not change. */
+/** Gives temporary blockers a fixed message. Otherwise each change would rewrite the statuses of many timelines. */
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);
   if (lasting.length === blockers.length) return lasting;

@@ -1,7 +1,9 @@
 import { isApiError } from '../kube/api-error.ts';
 import { RESYNC_MS, STEP_MS, type WakeUps } from './wake-ups.ts';
 
-/** The result of an API call that need not be repeated at every reconcile. A missing permission is a result, too. */
+/**
+ * Caches the result of an API call that need not be repeated at every reconcile. A missing permission is cached too.
+ */
 export class Recent<Value> {
   private readonly wakeUps: WakeUps;
   private last: { readonly key: string; readonly atMs: number; readonly result: Promise<Value> } | undefined;
@@ -10,12 +12,15 @@ export class Recent<Value> {
     this.wakeUps = wakeUps;
   }
 
-  /** After a write that has changed the result. */
+  /** Call it after a write that has changed the result. */
   forget(): void {
     this.last = undefined;
   }
 
-  /** Calls again when the result is too old, or was for another `input`. The end of a short lifetime is a deadline. */
+  /**
+   * Calls again if the result is too old, or was for another `input`. For a short lifetime it requests a reconcile at
+   * its end.
+   */
   async get(input: unknown, lifetimeMs: number, call: () => Promise<Value>): Promise<Value> {
     const { clock, requestReconcile } = this.wakeUps;
     const [key, nowMs] = [JSON.stringify([input]), clock.monotonicMs()];
@@ -35,11 +40,14 @@ export class Recent<Value> {
 
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
-/** For what is read again at each known change anyway. */
+/** The lifetime of results that are read again at each known change anyway. */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;
 
-/** Somebody waits for a missing permission to be noticed. One that was granted rarely goes. */
+/**
+ * Checks a missing permission more often than a granted one: somebody is waiting for it, while a granted one is rarely
+ * revoked.
+ */
 export async function readPermission(recent: Recent<boolean>, input: unknown, ask: () => Promise<boolean>) {
   return (await recent.get(input, GRANTED_RECHECK_MS, ask)) || (await recent.get(input, RECHECK_MS, ask));
 }

@@ -47,15 +47,18 @@ interface Entry {
   readonly closed: AbortController;
   /** Monotonic. When its last reconcile began. */
   reconciledAtMs: number;
-  /** The last one that the cluster controller built. */
+  /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
   outcome?: Outcome & { readonly generation: number | undefined };
 }
 
-/** The key for what clusters left behind that were deleted while no operator ran. */
+/** The key of the reconcile that cleans up after clusters which were deleted while no operator ran. */
 export const LEFTOVERS = objectKey({ name: 'leftovers' });
 
-/** Reconciles the pods of SafekeeperClusters, beside their scans: a safekeeper that hangs delays no budget or roster. */
+/**
+ * Reconciles the pods of SafekeeperClusters, independently of their scans, so that a safekeeper that hangs delays no
+ * budget or roster.
+ */
 export class ProtectionReconciler {
   private readonly options: ProtectionOptions;
   private readonly entries = new Map<ObjectKey, Entry>();
@@ -111,7 +114,7 @@ export class ProtectionReconciler {
     if (object === undefined || object.metadata.deletionTimestamp !== undefined)
       return await this.release(key, true, signal);
     if (!spec.ok || isDuplicate) return await this.release(key, false, signal);
-    // The cluster's first status enqueues it.
+    // Nothing to do yet: the cluster's first status will enqueue it.
     if (entry === undefined || entry.uid !== object.metadata.uid) return { kind: 'Done' };
     const status = {
       ...entry.status,
@@ -149,7 +152,7 @@ export class ProtectionReconciler {
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
-    // While pods are held, a scan also brings news for rosters that no status shows.
+    // While evictions are blocked, reconcile after every scan, which may change rosters without changing the status.
     else if (entry.outcome.hold !== undefined || !semanticEqual(detailsOf(entry.status), detailsOf(status)))
       this.noteChange(key);
     entry.status = status;
@@ -184,7 +187,7 @@ export class ProtectionReconciler {
   }
 }
 
-/** The status says yes only after the budget does. */
+/** The status allows maintenance only once the budget does. */
 function withHold(ofTimelines: Maintenance, hold: Hold | undefined): Maintenance {
   return ofTimelines.allowed && hold !== undefined ? { ...ofTimelines, ...hold, allowed: false } : ofTimelines;
 }

@@ -25,7 +25,10 @@ export interface ReplaceOptions {
   readonly log: Logger;
 }
 
-/** The only place where the operator takes a pod away. Returns whether it has. */
+/**
+ * Evicts or deletes a pod for a restart, and returns whether it has. New volumes have their own steps, in
+ * nodes/new-disk-steps.ts.
+ */
 export async function replacePod(
   options: ReplaceOptions,
   round: Round,
@@ -41,7 +44,7 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
   const { uid = '', resourceVersion = '' } = pod.metadata;
   try {
     if (kind === 'Evict') await client.evict(PODS, pod.metadata, { preconditions: { uid } }, round.signal);
-    // Not a pod that has changed since the decision.
+    // The preconditions protect a pod that has changed since the decision.
     else await client.delete(PODS, pod.metadata, { preconditions: { uid, resourceVersion } }, round.signal);
     return true;
   } catch (error) {
@@ -52,8 +55,9 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
 }
 
 /**
- * Asks once more, with the newest facts: a drain may have taken another pod before the budget closed, a node may have been
- * cordoned, and a scan may be ahead of the status. Returns the pod as it is now, if it may still go.
+ * Asks the gate once more, with the newest facts: a drain may have taken another pod before the budget closed, a node
+ * may have been cordoned, and a scan may be ahead of the status. Returns the pod as it is now, if it may still be
+ * removed.
  */
 async function confirm(
   { client, clock }: ReplaceOptions,
@@ -62,7 +66,8 @@ async function confirm(
   { pod, purpose }: Restart,
   cluster: ScannedCluster,
 ) {
-  // The webhook reads these, and by the repair two operators agree on one.
+  // The repair and `withheld` must be stored first: the webhook reads them, and the stored repair makes two operators
+  // agree on one.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);

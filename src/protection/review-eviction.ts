@@ -10,7 +10,10 @@ export interface EvictionRequest {
   readonly nowMs: number;
 }
 
-/** Answers as the operator's own budget would: why the pod has to stay, or undefined. It then counts as going. */
+/**
+ * Answers an eviction as the operator's own budget would: why the pod has to stay, or undefined. If it may go, it takes
+ * the turn.
+ */
 export async function reviewEviction(
   client: Pick<KubeClient, 'mergePatch'>,
   view: ClusterView,
@@ -18,7 +21,7 @@ export async function reviewEviction(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const pod = view.pods.find(({ metadata }) => metadata.name === name);
-  // These pass every budget.
+  // Kubernetes lets such pods pass every budget.
   if (pod === undefined || isTerminating(pod) || pod.status?.phase === 'Pending') return undefined;
   if (view.spec.source.kind !== 'pods' || !view.spec.source.disruptionBudget) return undefined;
   const [blocker] = blockersOf({ ...view, nowMs }, pod, 'Drain');

@@ -7,13 +7,13 @@ import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { Blocker, LastingBlocker } from './disruptions/blocker.ts';
 
-/** By safekeeper. Of a crashing one no timeline is known. */
+/** The wanted repairs by safekeeper id. For a crashing safekeeper no timeline is known. */
 export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = { readonly timelines: readonly string[]; readonly cause: string };
 
-/** What becomes of a bad replica on one safekeeper, for the statuses of its timelines. */
+/** What will happen to a bad replica on one safekeeper, for the statuses of its timelines. */
 export interface RepairOutlook {
-  /** Undefined while it has none, and for a safekeeper that is listed by URL. */
+  /** The pod's name. Undefined while the safekeeper has none, or if it is listed by URL. */
   readonly pod?: string;
   /** What keeps the operator from restarting it until a person acts. */
   readonly obstacles: readonly LastingBlocker[];
@@ -31,21 +31,26 @@ export type ScannedClusters = (key: ObjectKey) => ScannedCluster | undefined;
 /** All that protection needs of the cluster controller, beside the status. */
 export interface ScannedCluster {
   readonly isPaused: boolean;
-  /** Shares the scan's list while all is well. No pod is removed on the strength of that. */
+  /** Reuses the scan's list of pods while the cluster is healthy. No pod is removed without a fresh list. */
   readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];
   /** These parts of the status as they would be written now. */
   readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;
-  /** Whether the safekeeper's timelines were all read since this monotonic time in ms. It has the others read. */
+  /**
+   * Whether the safekeeper's timelines were all read since this monotonic time in ms. It requests reads of those that
+   * were not.
+   */
   readonly readSince: (id: number, sinceMs: number) => boolean;
-  /** For each safekeeper that may be restarted now. */
+  /** The wanted repairs of the safekeepers that may be restarted now. */
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /** What a restart of the safekeeper would repair, whoever does it. */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
   /** Whether that decision on `tenant/timeline` is known to be carried out now. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
-  /** Undefined before the first scan. Positions of `kept` stay while the WAL has only grown. */
+  /**
+   * The timelines for rosters; undefined before the first scan. Positions of `kept` stay while the WAL has only grown.
+   */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
   readonly isRestoring: (pod: string, id: number | undefined) => boolean;
@@ -53,12 +58,15 @@ export interface ScannedCluster {
   readonly restarting: () => number | undefined;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
-  /** Up to `count` of the safekeeper's timelines, counted round and round from `from`, each with another member that has it. */
+  /**
+   * Up to `count` of the safekeeper's timelines, from index `from` and wrapping around, each with another member that
+   * has it.
+   */
   readonly sharedWith: (
     id: number,
     from: number,
     count: number,
   ) => ReadonlyArray<{ readonly name: TenantTimelineId; readonly witness: number }>;
-  /** A pause, the storm brake, a rescue or a migration. */
+  /** Why the cluster allows no new disk now: a pause, the storm brake, a rescue or a migration. */
   readonly whyNoNewDisk: (id: number) => string | undefined;
 }

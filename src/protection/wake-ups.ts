@@ -9,7 +9,10 @@ export interface WakeUps {
   readonly noteChange: () => void;
 }
 
-/** Also the pace of a restart or a new volume, which wait for what no watch reports: reads of timelines, claims, backoffs. */
+/**
+ * Also the interval of reconciles during a restart or a new volume. Those wait for things that no watch reports: reads
+ * of timelines, claims, backoffs.
+ */
 export const STEP_MS = 2_000;
 /** The longest pause between two reconciles. Deadlines that are further away need no request. */
 export const RESYNC_MS = 30_000;

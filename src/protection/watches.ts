@@ -13,14 +13,17 @@ export type Watched = Selection & { readonly type: ResourceType };
 export interface WatchesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'watch'>;
   readonly stop: AbortSignal;
-  /** Shared by all clusters, so that connections remain for the watches without which the operator cannot work. */
+  /**
+   * The free watches, shared by all clusters. The limit leaves connections for the watches that the operator cannot
+   * work without.
+   */
   readonly watchSlots: { free: number };
 }
 
 interface Watch {
-  /** Changes with the objects. Undefined unless the watch is open. */
+  /** Changes whenever the watched objects do. Undefined unless the watch is open. */
   revision?: number | undefined;
-  /** Monotonic. Infinity while it runs. */
+  /** Monotonic time at which the watch may be opened again. Infinity while it runs. */
   retryAtMs: number;
   cancel?: () => void;
 }
@@ -46,7 +49,7 @@ export class Watches {
     try {
       return await recent.get([input, revisions], FALLBACK_RECHECK_MS, call);
     } catch (error) {
-      // No watch reports that a permission is back.
+      // Do not cache the error, because no watch reports that a permission is back.
       recent.forget();
       throw error;
     }
@@ -85,8 +88,8 @@ export class Watches {
     watch.cancel = () => silence.cancel(new Error('the watch is not needed any more'));
     watchSlots.free--;
     try {
-      // It begins at the API server's cache, so a read that follows misses nothing. Without a version it would wait for
-      // that cache to reach etcd's revision, and time out where etcd sends no progress notifications.
+      // Version 0 starts the watch at the API server's cache, so a read that follows misses nothing. Without a version
+      // it would wait for that cache to reach etcd's revision, and time out where etcd sends no progress notifications.
       const from = { resourceVersion: '0', timeoutSeconds: WATCH_SECONDS };
       const body = await client.watch(type, selection, from, silence.signal);
       announce(++this.revision);
@@ -97,7 +100,7 @@ export class Watches {
         if (kind !== 'Bookmark') announce(++this.revision);
       }
     } catch (error) {
-      // The reads report what is wrong.
+      // The error is not reported here: the reads will run into it too.
       if (error instanceof KubeApiError) retryAtMs = clock.monotonicMs() + REFUSED_RETRY_MS;
     }
     watchSlots.free++;

@@ -5,14 +5,18 @@ import { isTerminating } from './pods/pod.ts';
 import { awaitedClaims } from './pods/steering.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
-/** The permission to change pods is the administrator's consent to the webhook. */
+/**
+ * The webhook entries that the cluster needs. It gets none without the permission to change pods, which is the
+ * administrator's consent.
+ */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   const { spec, mayChange, budgets, evictionWebhook, identities, nowMs } = evidence;
   const { source, protection } = spec;
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A template's container learns only from the webhook that its safekeeper must not run again.
+  // Pods of replaced safekeepers must pass the webhook, because only it tells a `restore` from the template that the
+  // safekeeper must not run again.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -20,13 +24,13 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
       protection?.injectRestore === true
         ? { selector, failurePolicy: protection.failurePolicy, awaitedClaims: claims }
         : undefined,
-    // Budgets that cannot be read may be in the way.
+    // Also answer evictions if the budgets cannot be read, because a foreign one may exist.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
 }
 
-/** The pods that the operator's own budget would hold now, also after the operator's death. */
+/** The pods whose eviction the operator's own budget would refuse now. They stay protected if the operator dies. */
 function heldPods(evidence: Evidence): string[] {
   const budget = planBudget(evidence, true);
   if (typeof budget !== 'object' || budget.heldBy === undefined) return [];

@@ -10,12 +10,13 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
-// A pod without `restore` is better than none, unless the spec says `Fail`, or its disk may need that container.
+// Decides when new pods get no `restore`, because that container keeps them from starting. A pod without it is better
+// than none, unless the spec says `Fail`, or its disk may need a refill.
 
 /** A safekeeper that the operator has evicted, and that `restore` keeps from coming back. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
   readonly safekeeper: number;
-  /** Undefined when the API server refuses it. */
+  /** The new pod; undefined if the API server refuses it. */
   readonly pod: Pod | undefined;
 }
 
@@ -30,7 +31,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   const stuck = findStuck(evidence);
   if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
     const { reason, message, safekeeper } = stuck;
-    // The others must not lose a container that works for them.
+    // If the container works in other pods, withhold it only from this safekeeper.
     const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, admittedImage(rehearsals, image)));
     const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
     return { reason, message, image, generation, safekeepers };
@@ -49,7 +50,8 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // The proof goes with the pods. While all are away or starting, their disks are most likely to need the container.
+  // Do not begin to withhold while all pods are away or starting. The proof that the image can be pulled went with the
+  // old pods, and their disks are then most likely to need the container.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -57,7 +59,9 @@ function foresee(
   return isOpen ? before : undefined;
 }
 
-/** The operator's last eviction, until its safekeeper is back. Only of that one the disk is known to have been intact. */
+/**
+ * The operator's last eviction, until its safekeeper is back. Only in that case is the disk known to have been intact.
+ */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
   return last?.result === undefined ? last : undefined;
@@ -80,12 +84,15 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // A container that has run may have failed because the disk is empty.
+  // A container that has run may have failed because the disk is empty, so its failure counts only on the same disk.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
 
-/** A new claim has a new volume, and a node that was away may have come back wiped. */
+/**
+ * Whether the pod has the same disk as before the eviction. A new claim has a new volume, and a node that was away may
+ * have come back wiped.
+ */
 function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 'Same' | 'MayDiffer' | 'Unknown' {
   const site = sites?.get(pod.metadata.uid ?? '');
   if (site === undefined) return 'MayDiffer';
@@ -98,7 +105,10 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
   return isLater(claim.metadata.creationTimestamp) ? 'MayDiffer' : 'Same';
 }
 
-/** Undefined for a container that is at work, or has reported: it lets an intact disk start, so it has reasons. */
+/**
+ * How the `restore` container has failed to run. Undefined if it is working or has written a report: it lets an intact
+ * disk start, so it has a reason to wait.
+ */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {
   const status = pod.status?.initContainerStatuses?.find(({ name }) => name === findRestore(pod)?.name);
@@ -107,7 +117,7 @@ function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | unde
   if (parseRestoreReport(ended?.message ?? '') !== undefined) return undefined;
   if (ended !== undefined)
     return ended.exitCode === 0 ? undefined : `it exited with code ${ended.exitCode} (${ended.reason ?? 'Error'})`;
-  // It serves no TLS.
+  // `restore` serves no TLS, so it can respond only over HTTP.
   const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
   const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
   if (running !== undefined) return isSilent ? 'it neither ended nor responded' : undefined;

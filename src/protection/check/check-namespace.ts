@@ -64,13 +64,15 @@ export interface CheckedNamespace {
 }
 
 const NEEDS_MANIFESTS: ReadonlySet<string> = new Set(['PermissionMissing', 'WebhookUnavailable', 'GuardUnavailable']);
-/** Far longer than a lease lasts, because clocks differ. */
+/**
+ * An operator counts as gone when its lease is this old. That is far longer than a lease lasts, because clocks differ.
+ */
 const LEASE_AGE_MAX_MS = 120_000;
 
 export async function checkNamespace(scope: CheckedNamespace): Promise<Checked[]> {
   const checked: Checked[] = [];
   for (const cluster of scope.clusters) checked.push(await checkCluster(scope, cluster));
-  // Listed safekeepers may be any of the pods.
+  // Propose no further cluster if one lists its safekeepers by URL, because those may be any of the pods.
   if (checked.some(({ view }) => view?.spec.source.kind !== 'pods')) return checked;
   const covered = new Set(checked.flatMap(({ view }) => view?.pods.map(({ metadata }) => metadata.name) ?? []));
   const names = new Set(scope.clusters.map(({ metadata }) => metadata.name));
@@ -110,7 +112,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // The status may be of an earlier release, which has only the text.
+  // This also looks at the text, because the status of an earlier release has nothing else.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
@@ -145,7 +147,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
   };
 }
 
-/** One beside each policy that is in the way of the operator or of `restore`. */
+/** An additional NetworkPolicy for each one that blocks the operator or `restore`. */
 async function networkPoliciesFor(
   { client, namespace, installation, signal }: CheckedNamespace,
   { name, spec, pods }: ClusterView,
@@ -204,7 +206,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const operator = image === undefined ? undefined : { image, namespace: account.namespace, pullSecrets };
   const tailorings = await tailor(client, { ...evidence, operator }, signal);
   const protection = tailorings.reduce((all, { settings }) => ({ ...all, ...settings }), { ...usual?.protection });
-  // The printed spec mends these.
+  // Findings that the printed spec resolves are not shown.
   const isMended = ({ reason }: Finding) =>
     reason === 'NoRestore' ||
     (reason === 'ForeignBudget' && installation.lacksWebhook !== true) ||

@@ -3,15 +3,19 @@ import { CONTAINER_REVISION } from '../../api/roster.ts';
 import { findRestore, restoreReport, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// What an upgrade of the operator leaves as it was: the pods, their templates, and the permissions in their namespace.
+// An upgrade of the operator changes neither the pods, nor their templates, nor the permissions in their namespace.
+// This file recognizes what is left of earlier releases.
 
-/** The findings are read from the status, also of other releases, where only their messages tell them apart. */
+/** These match messages, because the status may be from another release, whose findings differ in nothing else. */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
 const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
-/** Whether the finding only asks for a proof that an upgrade alone does not bring. A script that passed before still does. */
+/**
+ * Whether the finding only asks for a proof that an upgrade alone cannot bring. `check` tolerates it, so that a script
+ * which passed before the upgrade still does.
+ */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;
   if (!NO_START.test(message)) return NO_DRY_RUN.test(message) || NO_PERMISSION.test(fix) || NO_PULL.test(message);

@@ -22,7 +22,10 @@ import { readOwners } from '../pods/workloads.ts';
 const SURVEY_TIMEOUT_MS = 5_000;
 const SURVEY_CONCURRENCY = 8;
 
-/** What can be seen of a cluster that no operator reports on, and what cannot. Safekeepers are read through the API server, without a token. */
+/**
+ * Collects the evidence for a cluster that no operator reports on, and findings for what could not be read. Safekeepers
+ * are read through the API server's proxy, without a token.
+ */
 export async function examine(
   client: KubeClient,
   view: ClusterView,

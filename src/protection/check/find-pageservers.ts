@@ -10,7 +10,7 @@ type Label = readonly [key: string, value: string];
 
 const DEFAULT_PORT = 9898;
 
-/** The price of the setting, which `check` prints as off. */
+/** Explains the risk of `autoRescue`, which `check` proposes as off. */
 export const AUTO_RESCUE_NOTE =
   'With pageservers.autoRescue a timeline whose quorum is lost goes on without you if it was at rest and nothing known is given up, but a volume that is found later cannot join.';
 
@@ -30,12 +30,18 @@ function ofOnePod([key]: Label): boolean {
   return key === 'statefulset.kubernetes.io/pod-name';
 }
 
-/** Where each pageserver has a workload of its own, a number tells them apart: `id: "1"`, `app: pageserver-1`. */
+/**
+ * Whether the label names one instance. Where each pageserver has its own workload, a number tells them apart: `id:
+ * "1"`, `app: pageserver-1`.
+ */
 function ofOneInstance(label: Label): boolean {
   return ofOnePod(label) || /(^|-|pageserver)\d+$/.test(label[1]);
 }
 
-/** All labels of a single pageserver look like those of every pageserver, but the next one would lack some. */
+/**
+ * A selector for the pageservers that ignores some labels. With a single pageserver, labels of that instance look as if
+ * all shared them, but a second pageserver would lack them.
+ */
 function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
   const stripped = all.filter(runsPageserver).map((pod) => {
     const labels = Object.fromEntries(Object.entries(pod.metadata.labels ?? {}).filter((label) => !isLeftOut(label)));
@@ -44,7 +50,10 @@ function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod
   return selectorFor(stripped, [...stripped, ...all.filter((pod) => !runsPageserver(pod))]);
 }
 
-/** `spec.pageservers` for those among the pods of a namespace; undefined without any, or without a label that only they have. */
+/**
+ * Proposes `spec.pageservers` from the pods of a namespace. Undefined if there is no pageserver, or no label that only
+ * pageservers have.
+ */
 export function proposePageservers(all: readonly Pod[]): Pageservers | undefined {
   const pods = all.filter(runsPageserver);
   const selector =
@@ -56,13 +65,13 @@ export function proposePageservers(all: readonly Pod[]): Pageservers | undefined
   return selector === undefined ? undefined : { pods: { selector, port }, autoRescue: false };
 }
 
-/** For a cluster whose spec does not name them. */
+/** The note for a cluster whose spec names no pageservers. */
 export function describeUnnamed(name: string, namespace: string, found: Pageservers | undefined): string {
   const patch = { pageservers: found ?? { urls: ['http://PAGESERVER:9898'] } };
   return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }
 
-/** For a spec that names one pod, as `check` of 0.1.1 wrote it; otherwise undefined. */
+/** The note for a spec that selects one pod, as `check` of 0.1.1 wrote it; otherwise undefined. */
 export function describePinned({ name, namespace, spec }: ClusterView): string | undefined {
   const pinning = Object.entries(spec.pageservers?.pods?.selector.matchLabels ?? {}).filter(ofOnePod);
   if (pinning.length === 0) return undefined;

@@ -10,7 +10,7 @@ const DEFAULT_WAL_PORT = 5454;
 /** Labels that change with a rollout or an upgrade, or that others add later. */
 const VOLATILE =
   /hash|revision|version|chart|checksum|generation|pod-index|run-id|^(velero\.io|safekeeper\.dev|topology\.kubernetes\.io)\//;
-/** For safekeepers that require a token which their pods do not have. */
+/** The Secret that a person has to create if the safekeepers require a token, and their pods mount none. */
 export const TOKEN_TO_CREATE = { name: 'safekeeper-operator-token', key: 'token' };
 
 function isSafekeeper(container: Container): boolean {
@@ -18,7 +18,7 @@ function isSafekeeper(container: Container): boolean {
   return showsCommand(container) || hasPort || /(^|-)safekeeper(-?\d+)?$/.test(container.name);
 }
 
-/** The safekeeper pods of one namespace. Those of one Neon share a storage broker. */
+/** Groups the safekeeper pods of one namespace by Neon installation, which is recognized by its storage broker. */
 export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
   const groups = new Map<string | undefined, Pod[]>();
   for (const pod of pods) {
@@ -31,8 +31,9 @@ export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
 }
 
 /**
- * A selector for exactly these among `all` pods, and for their successors; undefined when their labels allow none. A workload's
- * own selector cannot change, and its template is at least what the next pod gets.
+ * A selector that matches exactly `pods` among `all`, and the pods that will replace them; undefined if their labels
+ * allow none. It prefers labels of the workload's own selector, which cannot change, and then those of its template,
+ * which the next pod gets.
  */
 export function selectorFor(
   pods: readonly Pod[],
@@ -100,7 +101,7 @@ export function proposeSpec(pod: Pod, selector: PodSelector, guardRollouts: bool
   };
 }
 
-/** Where computes and the restore container stream WAL. */
+/** The port on which computes and the restore container stream WAL. */
 export function walPortOf(pod: Pod): number {
   const container = findSafekeeper(pod) ?? { name: '' };
   const listened = flagValue(container, '-l|--listen-pg') ?? valuesOf(container, '-l|--listen-pg').join();

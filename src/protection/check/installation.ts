@@ -21,7 +21,7 @@ export interface Installation {
   readonly guard: GuardPolicyState;
   readonly lacksWebhook?: boolean;
   readonly pullSecrets?: readonly string[];
-  /** Of its pods. */
+  /** The labels of the operator's pods. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Helm's annotations, if it belongs to a release. */
   readonly release?: Readonly<Record<string, string>> | undefined;
@@ -82,7 +82,8 @@ export function permissionsFor({ name, account, guard, release }: Installation, 
         ]),
   ];
   if (release === undefined) return manifests;
-  // The chart has the same objects. With these marks Helm takes them over, instead of refusing the upgrade.
+  // The chart has the same objects. With these labels and annotations Helm adopts them, instead of refusing the
+  // upgrade.
   return manifests.map(({ apiVersion, kind, metadata, ...rest }: Manifest) => {
     const labels = { ...metadata.labels, 'app.kubernetes.io/managed-by': 'Helm' };
     return { apiVersion, kind, metadata: { ...metadata, labels, annotations: release }, ...rest };

@@ -17,7 +17,7 @@ export const REPLACEMENT_NOTE =
   `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
   'everything, the operator deletes its PVC, retains the volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.';
 
-/** False where that cannot be read. */
+/** Whether a safekeeper's volume is bound to its node. False if that cannot be read. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
   try {
     for (const pod of view.pods) {
@@ -30,7 +30,7 @@ export async function hasLocalVolumes(client: KubeClient, view: ClusterView, sig
   return false;
 }
 
-/** For a cluster that exists. */
+/** Notes on the volumes of an existing cluster: local ones, retained ones, and quarantined replicas. */
 export async function notesOnVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<string[]> {
   const lacksSetting =
     view.spec.protection?.replaceVolumesAfter === undefined && (await hasLocalVolumes(client, view, signal));
@@ -51,7 +51,10 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
   ];
 }
 
-/** Only with the setting, and only where a policy can confine them. */
+/**
+ * The permissions to replace volumes. They are granted only with `replaceVolumesAfter`, and only where an admission
+ * policy can restrict them.
+ */
 export function permissionsForVolumes(
   { name, account, guard }: Installation,
   namespace: string,
@@ -62,7 +65,9 @@ export function permissionsForVolumes(
     : volumePermissions(name, account, namespace);
 }
 
-/** The policy of release 0.2.0 allows more. False where it cannot be read. */
+/**
+ * Whether the installed policy for volumes is outdated: that of release 0.2.0 allows more. False if it cannot be read.
+ */
 export async function hasOtherVolumePolicy(client: KubeClient, { name }: Installation, signal: AbortSignal) {
   const policy = await getIfPossible(client, POLICIES, { name: `${name}-volumes` }, signal);
   return typeof policy === 'object' && !JSON.stringify(policy).includes(ONLY_RETAINS);

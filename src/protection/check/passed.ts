@@ -5,8 +5,8 @@ import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 
 /**
- * What was checked and is in order. `findings` are all of them, also those that the spec accepts or would mend. The lack of
- * a finding is no proof, so each line also needs what its check reads.
+ * Lines that say what was checked and is in order. `findings` must include those that the spec accepts or would
+ * resolve. The lack of a finding is no proof, so a line also requires that its check had the data.
  */
 export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;

@@ -14,7 +14,7 @@ import { APPLY_PATCHES } from '../findings/finding.ts';
 export interface Patching extends Reader {
   readonly client: Pick<KubeClient, 'get'>;
   readonly view: ClusterView;
-  /** The operator's. */
+  /** The operator's image. */
   readonly image: string;
   readonly signal: AbortSignal;
 }
@@ -24,7 +24,7 @@ interface Source {
   readonly spec: Pod['spec'];
   /** JSON Pointer to the object that has `spec`. */
   readonly root: string;
-  /** A sentence instead, for a pod without a workload. */
+  /** The command that applies a patch. For a pod without a workload it returns a sentence instead. */
   readonly commandFor: (patch: readonly object[]) => string;
 }
 
@@ -49,7 +49,7 @@ export async function patchCommands(patching: Patching): Promise<string[]> {
   return [...commands];
 }
 
-/** Names the pods whose `restore` container is outdated, and how they get today's. */
+/** Notes that name the pods whose `restore` container is outdated, and say how to update it. */
 export async function describeOutdated(patching: Patching): Promise<string[]> {
   const podsByRemedy = new Map<string, Pod[]>();
   for (const pod of patching.view.pods.filter((each) => isOutdated(each, patching.image))) {
@@ -94,7 +94,7 @@ function updateCommand(pod: Pod, source: Source, image: string): string | undefi
   return patch.length === 0 ? undefined : source.commandFor(patch);
 }
 
-/** Gives the container the safekeeper's present remote storage, for rescues. */
+/** The patch that gives `restore` the safekeeper's current access to remote storage, which rescues need. */
 function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   const next = { ...pod, spec };
   const [container, safekeeper] = [findRestore(next), findSafekeeper(next)];
@@ -102,7 +102,7 @@ function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   if (container === undefined || access === undefined) return [];
   const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
   const wanted = withStorageAccess(container, access);
-  // The API server drops empty values.
+  // Compare with empty values filled in, because the API server drops them.
   const stored = (list: readonly object[] = []) => list.map((each) => ({ value: '', ...each }));
   const changes = (['env', 'envFrom', 'volumeMounts'] as const)
     .filter((field) => !semanticEqual(stored(container[field]), stored(wanted[field])))
@@ -123,7 +123,10 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
   ];
 }
 
-/** Released flags stay, so only the image changes. A command of the user's own may need the user's own image. */
+/**
+ * The patch that updates the container's image. Its flags can stay, because released flags keep working. A container
+ * with the user's own command may need the user's own image.
+ */
 function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });
   if (container === undefined || container.image === image) return [];

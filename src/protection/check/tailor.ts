@@ -13,7 +13,7 @@ import { planRehearsals, replacedBy } from '../proofs/rehearsals.ts';
 import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.ts';
 import type { Finding } from '../findings/finding.ts';
 
-/** Settings that this installation needs beyond the usual ones, and what no setting mends. */
+/** A setting that this installation needs beyond the usual ones, or a finding that no setting resolves. */
 export interface Tailoring {
   readonly settings?: Partial<
     Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings' | 'replaceVolumesAfter'>
@@ -23,7 +23,7 @@ export interface Tailoring {
   readonly finding?: Finding;
 }
 
-/** Finds out, before any pod is restarted, what would keep its successor from starting. It stores nothing. */
+/** Finds out, before any pod is restarted, what would keep the new pod from starting. It stores nothing. */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
   return await Promise.all(
     [forPolicies, forRegistry, forNodes, forVolumes, forIds].map((step) => step(client, evidence, signal)),
@@ -72,7 +72,9 @@ async function forRegistry(client: KubeClient, evidence: Evidence, signal: Abort
     : { settings, finding: pullSecretMissing(planned, missing) };
 }
 
-/** No placement mends what follows from having fewer than three nodes or zones. */
+/**
+ * With fewer than three nodes or zones, accepts the findings about spreading, because no placement could resolve them.
+ */
 async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
   const nodes = (await listIfPossible(client, NODES, undefined, signal)) ?? [];
   const zones = new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[ZONE] ?? []));
@@ -87,7 +89,7 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // Both need admission policies.
+  // `guardRollouts` shows that admission policies are available, which replacing volumes needs too.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

@@ -8,7 +8,7 @@ import { blockersOf } from './gate.ts';
 import { gated, inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 
-// Gives `restore` to pods that exist already.
+// Adoption: restarts existing pods, so that they get the `restore` container.
 
 const RETRY_MS = 10 * 60_000;
 const PROOF_RETRY_MS = 24 * 60 * 60_000;
@@ -23,7 +23,8 @@ export function planAdoption(view: RolloutView): Restart | undefined {
     ),
   );
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
-  // It has missed the webhook. If it waits for a volume that is gone, it would start on an empty one.
+  // A pod without a node and without `restore` was created while the webhook was away. Delete it: if it waits for a
+  // volume that is gone, it would start on an empty one.
   const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
   if (unstarted !== undefined)
     return gated(view, {
@@ -55,7 +56,10 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
     ?.message;
 }
 
-/** No start has tried to reach a peer, as with the containers of an earlier release. In a new cluster none would. */
+/**
+ * Whether a restart should prove that `restore` reaches its peers, because no start has shown that, as with containers
+ * of an earlier release. In a new cluster no start would try.
+ */
 export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
   return !isRecent && view.pods.length > 1 && !hasReachedPeers(view) && !isNewCluster(view);

@@ -1,6 +1,6 @@
 import type { Advice } from '../../domain/advice.ts';
 
-/** The rules of gate.ts. */
+/** One reason for each rule in gate.ts. */
 export type BlockerReason =
   | 'NotPermitted'
   | 'NoController'
@@ -26,18 +26,18 @@ export type BlockerReason =
   | 'SiteUnread';
 
 export interface Objection {
-  /** Follows "because". */
+  /** Completes a sentence after "because". */
   readonly message: string;
   readonly advice: Advice;
 }
 
-/** It stays until a person acts. */
+/** A blocker that stays until a person acts. */
 export interface LastingBlocker extends Objection {
   readonly reason: BlockerReason;
   readonly isPassing: false;
 }
 
-/** It ends by itself, or with an incident that has its own advice. */
+/** A blocker that ends by itself, or with an incident that has its own advice. */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;
   readonly advice?: undefined;

@@ -11,17 +11,17 @@ export interface BudgetPlan {
 }
 
 /**
- * The budget of a cluster's pods. `mayLabel`: the verified ones get their label before it is applied.
- *
- * An open budget counts verified pods, so a pod that comes back ready but empty lets no further eviction through, even while
- * the operator is down. A closed one selects all pods, because an unverified one may have the only copy of some WAL.
+ * Plans the PodDisruptionBudget of a cluster's pods. `mayLabel` says that verified pods get their label before it is
+ * applied. An open budget allows one eviction, and counts only verified pods. So a pod that comes back ready but empty
+ * blocks further evictions, even while the operator is down. A closed budget allows none, and selects all pods, because
+ * an unverified one may have the only copy of some WAL.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // A cluster that cannot be scanned is like one without an operator.
+  // While the cluster cannot be scanned, leave the budget as it is, as if no operator ran.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -44,7 +44,10 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
   return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
 }
 
-/** With those that are away: a budget counts pods, and would open when one of them returns. */
+/**
+ * The number of pods, including those that are missing now. With a lower `minAvailable`, the budget would open when one
+ * of them returns.
+ */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;
   const isAway = (id: number) => !isReplaced(view, id) && pods.every((pod) => idOf(view, pod) !== id);

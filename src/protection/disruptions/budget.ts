@@ -22,11 +22,11 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
   namespaced: true,
 };
 
-/** The cluster's own budget, and others that are in its way. */
+/** The cluster's own budget, and others that select its pods or have its name. */
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;
   readonly foreign: readonly PodDisruptionBudget[];
-  /** What a policy says against a closed budget. */
+  /** The message with which an admission policy refuses a budget that allows no eviction. */
   readonly refusal?: string | undefined;
 }
 
@@ -65,7 +65,10 @@ export function sortBudgets(
   return { own, foreign: all.filter((budget) => budget !== own && isInTheWay(budget)) };
 }
 
-/** Changes the budget in place. It is deleted with `owner`, or else with the cluster. Returns whether it has written. */
+/**
+ * Creates, updates or removes the budget. Kubernetes deletes it with `owner`, which is the cluster by default. Returns
+ * whether it has written anything.
+ */
 export async function applyBudget(
   client: Pick<KubeClient, 'apply' | 'delete'>,
   cluster: SafekeeperCluster,
@@ -99,7 +102,7 @@ export async function clustersWithBudget(
   );
 }
 
-/** For a cluster that is gone. */
+/** Removes the budget of a cluster that is gone. */
 export async function removeBudget(
   client: Pick<KubeClient, 'list' | 'delete'>,
   { namespace, name }: Required<ObjectName>,
@@ -113,7 +116,10 @@ function clusterOwner({ apiVersion, kind, metadata: { name, uid = '' } }: Safeke
   return { apiVersion, kind, name, uid, controller: true };
 }
 
-/** What a policy would say against this budget, by a dry run. Platforms refuse one that lets no pod go, so that upgrades end. */
+/**
+ * Tries the budget in a dry run, and returns the refusal, if any. Some platforms refuse a budget that allows no
+ * eviction, so that their upgrades can finish.
+ */
 export async function tryBudget(
   client: Pick<KubeClient, 'apply'>,
   cluster: SafekeeperCluster,
@@ -128,7 +134,7 @@ export async function tryBudget(
   }
 }
 
-/** Throws the error again unless it is the refusal of a policy. */
+/** The message of a refusal by an admission policy. Any other error is thrown again. */
 export function refusalIn(error: unknown): string {
   if (!(error instanceof KubeApiError && /denied (the )?request|failed calling webhook/.test(error.message)))
     throw error;

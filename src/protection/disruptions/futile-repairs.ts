@@ -5,16 +5,19 @@ import type { Pod } from '../pods/pod.ts';
 import type { WantedRepairs } from '../scanned-cluster.ts';
 import { RESCUING } from './repair-plan.ts';
 
-/** The image of `restore` in the pod's successor; undefined while that is not known. */
+/** The image of `restore` in the pod that would replace this one; undefined while that is not known. */
 export type NextImage = (pod: Pod) => string | undefined;
 
-/** What the pod's `restore` container has failed at. It says nothing of a successor with another image. */
+/** The failure of the pod's `restore` container. Undefined if the next pod has another image, which may not fail. */
 export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | undefined {
   const image = findRestore(pod)?.image;
   return (nextImage(pod) ?? image) === image ? restoreReport(pod)?.failure : undefined;
 }
 
-/** Leaves out the restarts that would only meet the same failure again. A rescue brings a seed instead of a copy. */
+/**
+ * Leaves out restarts that would only meet the same failure again. Those of a rescue stay, because they plant a seed
+ * instead of making a copy.
+ */
 export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
   const isFutile = (id: number, names: readonly string[]) =>
     view.pods.some((pod) => {

@@ -25,21 +25,21 @@ import { rivalOf } from './turn.ts';
 import type { Advice } from '../../domain/advice.ts';
 
 export type Purpose =
-  /** The operator gives a pod `restore`, or has one prove it. */
+  /** The operator restarts a pod to give it `restore`, or to prove that `restore` works. */
   | 'Adopt'
   | 'Rollout'
-  /** The operator has `restore` replace bad replicas, also for a rescue. */
+  /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /** The command `repair`, and all advice to restart a pod. */
   | 'Request'
-  /** The pod does not serve, and its successor differs: it is updated, or has no `restore`. */
+  /** The pod does not serve, and the new one will differ: it is updated, or has no `restore`. */
   | 'Revive'
   | 'NewVolume'
-  /** The same for a person who accepts that the disk may have the last copy of commits. */
+  /** Like `NewVolume`, for a person who accepts that the disk may have the last copy of commits. */
   | 'GiveUpDisk'
   | 'Drain';
 
-/** What is not known is absent. */
+/** What the rules know. A field is absent if it was not read. */
 export interface GateView extends SuccessorView {
   readonly nowMs: number;
   readonly rolloutStates?: RolloutStates;
@@ -51,22 +51,28 @@ export interface GateView extends SuccessorView {
 
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
 
-/** A rule holds for every purpose that is not in `except`. Only one that passes may answer without advice. */
+/**
+ * A rule applies to every purpose that is not in `except`. It must give advice, unless its objection ends by itself
+ * (`isPassing`).
+ */
 type Rule = { readonly except: readonly Purpose[] } & (
   | { readonly ask: Ask<Objection>; readonly isPassing?: false }
   | { readonly ask: Ask<string>; readonly isPassing: true }
 );
 
-/** Others have chosen the moment. The operator's own new volume has its limits in new-disk-plan.ts. */
+/**
+ * Purposes for which the moment is chosen elsewhere. A new volume that the operator decides on has its limits in
+ * new-disk-plan.ts.
+ */
 const ORDERED = ['Request', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** The pod is meant to leave its node, or has nothing to lose there. */
+/** Purposes for which the pod is meant to leave its node, or has nothing to lose there. */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** These are not for the sake of the successor's `restore`. */
+/** Purposes that do not need `restore` in the new pod. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
-/** Nothing is lost by leaving out an adoption, so a doubt is reason enough against it. */
+/** All purposes but `Adopt`. Nothing is lost by skipping an adoption, so a mere doubt blocks it, but not these. */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'Request'] as const;
 
-/** In the order in which people need to hear of them. */
+/** The rules, in the order in which their objections are shown. */
 const RULES: Readonly<Record<BlockerReason, Rule>> = {
   NotPermitted: { ask: whyNoMandate, except: [...ORDERED, ...PLAIN, 'Adopt'] },
   NoController: {
@@ -116,7 +122,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // They ask whether this very pod is needed.
+    // Only for drains. For the other purposes, `Needed` asks whether this particular pod is needed.
     except: ['Adopt', 'Rollout', 'Repair', 'Request', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
@@ -131,7 +137,10 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
 };
 
-/** All that speaks against the removal of a pod. A pure function. Nobody removes a pod, or advises that, without asking it. */
+/**
+ * The gate: all reasons against removing a pod. Every removal of a pod, and all advice to remove one, must ask it
+ * first. A pure function.
+ */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
   const losesDisk = purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !outlivesPod(view, pod);
   return (Object.keys(RULES) as BlockerReason[]).flatMap((reason): Blocker | [] => {
@@ -143,7 +152,10 @@ export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[
   });
 }
 
-/** Whether the data does. A claim that is being deleted only waits for its pod. */
+/**
+ * Whether the safekeeper's data outlives the pod. It does not if its claim is being deleted, which only waits for the
+ * pod to end.
+ */
 function outlivesPod({ identities, sites }: GateView, pod: Pod): boolean {
   const layout = layoutOf(pod, identities);
   const name = layout.ok ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
@@ -160,7 +172,7 @@ function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection
   if (spec.protection?.injectRestore !== true)
     return { message: 'spec.protection.injectRestore is off', advice: INJECT_RESTORE };
   if (mayChange === false) return { message: 'it has no permission to change pods', advice: CHECK };
-  // Nothing else keeps a drain from taking a second pod meanwhile.
+  // Without the budget and the webhook, nothing keeps a drain from evicting a second pod meanwhile.
   if (evictionWebhook?.kind === 'Unavailable')
     return { message: 'neither its PodDisruptionBudget nor its webhook holds drains back', advice: CHECK };
   const hasBudget = spec.source.kind === 'pods' && spec.source.disruptionBudget;

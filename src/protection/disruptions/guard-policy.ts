@@ -16,7 +16,10 @@ const BINDINGS: ResourceType = {
   namespaced: false,
 };
 export const GUARD_BINDINGS = { type: BINDINGS, labelSelector: LABEL };
-/** The last is all controllers, where they have no accounts of their own. */
+/**
+ * The users as which Kubernetes' controllers delete pods. The last one stands for all of them where they have no
+ * service accounts of their own.
+ */
 const CONTROLLERS = [
   'system:serviceaccount:kube-system:statefulset-controller',
   'system:serviceaccount:kube-system:replicaset-controller',
@@ -33,8 +36,9 @@ export async function readGuardPolicy(
 }
 
 /**
- * The policy that leaves the deletion of guarded pods to the operator. It holds only while the operator's service account
- * may evict them, and has its role in its own namespace. So one that is left behind after uninstalling blocks nothing.
+ * The admission policy that leaves the deletion of guarded pods to the operator. It applies only while the operator's
+ * service account may evict them, and has its role in its own namespace. So a policy that is left over after
+ * uninstalling blocks nothing.
  */
 export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const operator = `authorizer.serviceAccount('${account.namespace}', '${account.name}')`;
@@ -62,9 +66,10 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 }
 
 /**
- * RBAC cannot limit the permission to create pods to dry runs, which is all that the operator needs. The policy confines the
- * account, and any other that holds the role. The role's mark is a permission for an impossible name, which every deployer can
- * grant. The API server's cost limit allows two such checks in an expression, and refuses the pod at a third.
+ * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to
+ * the operator's account, and to any other that holds the role. Those are recognized by a permission for an impossible
+ * object name, which every deployer can grant. The API server's cost limit allows two such checks in an expression, and
+ * refuses the pod at a third.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";
@@ -82,7 +87,7 @@ export function dryRunPolicy(name: string, account: Required<ObjectName>): Manif
   );
 }
 
-/** With the API server's defaults, as in the chart: Helm takes a policy over only if this is equal as a whole. */
+/** Spells out the API server's defaults, as the chart does. Helm adopts a policy only if this part is exactly equal. */
 function onPods(operation: string, objectSelector: object): object {
   const rule = { apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: [operation], scope: '*' };
   return { matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector, resourceRules: [rule] };

@@ -4,7 +4,7 @@ import { type ClusterView, idOf, isVerified, podAfter } from '../pods/cluster-vi
 import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 
-/** The history with the results that have shown since. */
+/** The history of pod events, with the results that have become known since. */
 export function withResults(view: ClusterView): PodEvent[] {
   const { history = [] } = view.status.protection ?? {};
   return history.map((event, index) => {
@@ -31,13 +31,15 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
       : backoff?.result;
 }
 
-/** Until then the safekeeper's backoff is that of an earlier repair. */
+/**
+ * Whether this pod's repair is still under way. Until it ends, the safekeeper's backoff belongs to an earlier repair.
+ */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;
   return repair?.podUid === podUid && isUnderWay(repair);
 }
 
-/** Pods that others have taken away between two reconciles. */
+/** Events for pods that somebody else has evicted or deleted between two reconciles. */
 export function removalsBetween(before: ClusterView | undefined, now: ClusterView, nowMs: number): PodEvent[] {
   const isKnown = ({ metadata }: Pod) =>
     now.status.protection?.history?.some(({ podUid, action }) => podUid === metadata.uid && action !== 'Refilled') ===

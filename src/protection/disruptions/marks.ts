@@ -9,10 +9,13 @@ import { rosterFor } from '../pods/roster.ts';
 import type { Workload } from '../pods/workloads.ts';
 import { needsGuard, type RolloutState } from './rollout-state.ts';
 
-/** Null removes one. */
+/** Labels and annotations for a merge patch, in which null removes a key. */
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
-/** The labels and annotations that a pod should have. A process stays verified: trouble closes the budget instead. */
+/**
+ * The labels and annotations that a pod should have. A verified pod keeps its label while its process runs; trouble
+ * closes the budget instead.
+ */
 export function marksFor(
   view: ClusterView,
   pod: Pod,
@@ -36,7 +39,7 @@ export function marksFor(
   };
 }
 
-/** A successor of the same name is never changed. */
+/** Patches the pod's labels and annotations. The UID in the patch protects a new pod of the same name. */
 export async function mark(
   client: Pick<KubeClient, 'mergePatch'>,
   pod: Pod,

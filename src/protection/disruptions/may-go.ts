@@ -16,8 +16,8 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
-// Rules of the gate and the budget: can the others spare this safekeeper? The timelines' part of the answer is
-// `status.maintenance`, which counts only for the processes that it was read from. Unknown means no.
+// Rules of the gate and the budget: can the other safekeepers do without this one? What the timelines need is in
+// `status.maintenance`, which is valid only for the processes that it was read from. Unknown means no.
 
 /** Why the pod has to stay, for people; undefined when it may go. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
@@ -30,16 +30,17 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   const lacksQuorum =
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum) return 'timelines have no majority, and its disk may have their last copy';
-  // A bad safekeeper must not wait for another bad one that no timeline of it depends on.
+  // Only a verified pod waits until the others are verified too. A bad safekeeper must not wait for another bad one on
+  // which none of its timelines depends.
   return objection(view, id, isVerified(view, pod));
 }
 
-/** The same for a drain, which may take any pod. */
+/** Like {@link objectionTo}, for a drain, which may take any pod. */
 export function objectionToAny(view: ClusterView): string | undefined {
   return objection(view, undefined, true);
 }
 
-/** Before a disk goes, all others have to be complete. */
+/** Why the safekeeper's disk must not be given up. All other safekeepers have to be complete first. */
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
   if (unproven !== undefined) return `safekeeper ${unproven} has not shown all its replicas`;
@@ -50,7 +51,10 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
 }
 
-/** Empty peers say nothing of a disk that has been away since before the operator came. */
+/**
+ * Whether this disk may have the only timelines. Empty peers say nothing about a disk that has been away since before
+ * the operator was installed.
+ */
 export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;
   return isUnread && status.timelines?.total === 0 && status.protection?.observedEmpty !== true;
@@ -86,7 +90,7 @@ function objection(view: ClusterView, id: number | undefined, awaitsVerification
     : `safekeeper ${unverified} has not shown all its replicas since it started`;
 }
 
-/** The needed safekeepers, but for `id`, that do not serve. */
+/** The needed safekeepers other than `id` that are not serving. */
 export function absentIds(view: ClusterView, id: number | undefined): number[] {
   return othersWithout(view, id, (pod) => isServing(view, pod));
 }
@@ -97,7 +101,7 @@ function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Po
   );
 }
 
-/** The pod of the recorded repair, until it is restarted. */
+/** The pod of the repair in the status, until it is restarted. */
 export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
   const repair = status.protection?.repair;
   return isUnderWay(repair)

@@ -2,7 +2,10 @@ import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { readinessChangedAtMs } from '../pods/pod.ts';
 import type { WantedRepairs } from '../scanned-cluster.ts';
 
-/** A cached name keeps a compute away for 30 s, and its attempt at the old address for 10 s more. */
+/**
+ * How long a compute may need to reach a new pod: 30 s for a cached DNS name, and 10 s more for its attempt at the old
+ * address.
+ */
 const PROBATION_MS = 60_000;
 
 /**

@@ -18,27 +18,30 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
-/** A rescue that replays remote WAL restarts one safekeeper this often. */
+/** A rescue that replays remote WAL restarts one safekeeper this many times. */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
-/** With these no file is known to be bad, so a restart is a guess. One that has not helped is not repeated. */
+/**
+ * Causes for which no file is known to be bad, so that a restart is a guess. A guess that has not helped is not
+ * repeated.
+ */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
-/** After so many that have not helped, the trouble is the safekeeper's, whichever timeline shows it. */
+/** After this many guesses have not helped, the problem counts as the safekeeper's, whichever timeline shows it. */
 const GUESSES_MAX = 2;
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
 
 /**
- * The cluster's one repair, and what came of earlier ones, as it should be recorded now. `wanted` has the safekeepers that
- * their timelines can spare.
+ * The cluster's current repair and the results of earlier ones, as the status should store them now. There is one
+ * repair at a time. `wanted` has the safekeepers that need a restart, and that their timelines can do without.
  */
 // oxlint-disable-next-line complexity
 export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
   const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
-    // After a step of the clock a time may be far in the future.
+    // Drop expired backoffs, and those that a step of the clock has put far into the future.
     .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
     .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({
@@ -57,7 +60,7 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && neededIds(view).includes(safekeeper)) return result(last);
-    // Only a restart that had its witnesses delays the next one.
+    // No backoff if other safekeepers were away, because the restart then had no witnesses to copy from.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -88,7 +91,7 @@ function isSameGuess(backoff: RepairBackoff, cause: string): boolean {
   return GUESSES.has(cause) && backoff.cause === cause && backoff.result !== 'Succeeded';
 }
 
-/** Whether the backoff holds for it. */
+/** Whether the backoff applies to this problem. */
 export function isSameTrouble(backoff: RepairBackoff, { timelines: names, cause }: Trouble): boolean {
   const { timelines, restarts } = backoff;
   if (isSameGuess(backoff, cause) && restarts >= GUESSES_MAX) return true;
@@ -107,7 +110,10 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
   return cause === RESCUING && restarts < RESCUE_RESTARTS;
 }
 
-/** A repair has succeeded once its pod is verified. If the same replicas are bad before that, it has not. */
+/**
+ * Adds the result to a backoff. A repair has succeeded once its pod is verified, and has failed if the same replicas
+ * are bad again before that.
+ */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
   const again = wanted.get(safekeeper);
@@ -115,18 +121,18 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // The pause gives a compute the time to come back.
+    // Wait for the end of the pause, which gives a compute time to reconnect.
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // The compute that cannot reach it may only be suspended.
+  // Keep the backoff although the pod looks healthy: the compute that cannot reach it may only be suspended.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }
 
 /**
- * Safekeepers that have served from their pod, and now end at each start: an empty control file does that. The kubelet
- * restarts only their container, so no `restore` looks at the disk.
+ * Safekeepers that once served from their pod, and now crash at each start, for example on an empty control file. The
+ * kubelet restarts only their container, so `restore` never checks the disk.
  */
 export function crashingIds(view: ClusterView): number[] {
   return view.pods.flatMap((pod) => {

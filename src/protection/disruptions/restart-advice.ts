@@ -4,7 +4,10 @@ import { isTerminating, type Pod } from '../pods/pod.ts';
 import type { Blocker } from './blocker.ts';
 import { blockersOf, type GateView } from './gate.ts';
 
-/** `text` with the command that restarts the first of `pods` that may go. If none may, what has to happen first. */
+/**
+ * Advises, with `text`, the restart of the first of `pods` that may stop. If none may, it says what has to happen
+ * first.
+ */
 export function adviseRestart(view: GateView, pods: readonly Pod[], text: string): Advice {
   const asked = pods
     .filter((pod) => !isTerminating(pod))

@@ -1,11 +1,14 @@
 import type { Pod } from '../pods/pod.ts';
 import { blockersOf, type GateView, type Purpose } from './gate.ts';
 
-/** A pod that the operator wants to take away. */
+/** A pod that the operator wants to evict or delete. */
 export interface Restart {
-  /** An eviction passes the budget or the webhook, which lock it against drains. A pod that serves no quorum is deleted. */
+  /**
+   * An eviction is checked by the budget or the webhook, so it cannot coincide with a drain. A pod that no quorum
+   * counts on is deleted instead.
+   */
   readonly kind: 'Evict' | 'Delete';
-  /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or that of a repair. */
+  /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */
   readonly cause: string;
   readonly purpose: Purpose;
   readonly pod: Pod;
@@ -13,7 +16,7 @@ export interface Restart {
   readonly heldBy?: string | undefined;
 }
 
-/** The restart, held by its first blocker, or else by what its plan waits for. */
+/** Sets `heldBy` to the gate's first blocker, if there is one. Otherwise the plan's own reason stays. */
 export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };
 }

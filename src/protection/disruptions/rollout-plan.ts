@@ -36,7 +36,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
   const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
     pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
-  // The update may be its repair, and its controller does not get to it while others are refused.
+  // Delete a broken outdated pod first. The update may repair it, and its controller never gets to it while the
+  // deletion of other pods is refused.
   const broken = outdated.find(
     (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
   );
@@ -49,18 +50,25 @@ export function planRollout(view: RolloutView): Restart | undefined {
     });
   const pod = outdated.find(isReady);
   if (pod === undefined) return undefined;
-  // The workload's own controller ignores budgets. One of others that allows no eviction must not stop its rollout.
+  // Delete the pod if somebody else's budget would refuse the eviction. The workload's own controller ignores budgets
+  // too, so they must not stop its rollout.
   const kind = refusingBudget(view, pod) === undefined ? 'Evict' : 'Delete';
   return gated(view, { kind, cause: 'Rollout', purpose: 'Rollout', pod, heldBy: whyNoTurn(view) });
 }
 
-/** Name of a budget of others that would refuse the pod's eviction. Kubernetes refuses it whenever two select the pod. */
+/**
+ * The name of somebody else's budget that would refuse the pod's eviction. Kubernetes always refuses it if two budgets
+ * select the pod.
+ */
 export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | undefined {
   const [budget, second] = budgets?.foreign.filter((each) => selects(each, pod)) ?? [];
   return second === undefined && (budget?.status?.disruptionsAllowed ?? 0) > 0 ? undefined : budget?.metadata.name;
 }
 
-/** Why no healthy pod is replaced now. Beyond what a drain waits for, the previous step must have proved itself. */
+/**
+ * Why no healthy pod may be replaced now. That needs all that a drain needs, and the pod of the previous step must be
+ * healthy.
+ */
 export function whyNoTurn(view: RolloutView): string | undefined {
   const pods = podsInUse(view);
   const about = (fits: (pod: Pod) => boolean, what: string) => {
@@ -78,7 +86,7 @@ export function whyNoTurn(view: RolloutView): string | undefined {
   );
 }
 
-/** That of a replaced safekeeper waits for good. */
+/** All pods but those of replaced safekeepers, which wait in `restore` for ever. */
 function podsInUse(view: ClusterView): Pod[] {
   return view.pods.filter((pod) => isReady(pod) || !isReplaced(view, idOf(view, pod)));
 }

@@ -13,14 +13,16 @@ export type RolloutState =
   | 'Pending'
   /** It is scaled away, or has no StatefulSet or Deployment. */
   | 'Released'
-  /** A rollout starts a second pod beside it, also with `maxSurge: 0` while its deletion is refused. */
+  /**
+   * Its Deployment starts a second pod beside it in a rollout, even with `maxSurge: 0` while the deletion is refused.
+   */
   | 'Surging'
   /** The guard cannot finish the rollout of its StatefulSet: a broken pod would come back in the old version. */
   | 'Deadlocked';
 
 export type RolloutStates = ReadonlyMap<Pod, RolloutState>;
 
-/** For so long a pod that is not ready is starting, not broken. */
+/** A pod that is not ready counts as starting for this long, and as broken after that. */
 export const STARTING_MS = 60_000;
 
 export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: number): RolloutStates {
@@ -44,8 +46,9 @@ export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: num
 }
 
 /**
- * With `type: RollingUpdate` spelled out, `rollingUpdate` gets no default. The controller then takes the old revision for as
- * many of the lowest ordinals as there are old pods.
+ * Whether the StatefulSet would create this pod again in the old version. With an explicit `type: RollingUpdate`,
+ * `rollingUpdate` gets no default. The controller then uses the old revision for as many of the lowest ordinals as
+ * there are old pods.
  */
 export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {
   const workload = owners.get(pod)?.workload;
@@ -78,7 +81,10 @@ export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replica
   return updateStrategy?.type === 'OnDelete' ? 'OnDelete' : 'Outdated';
 }
 
-/** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
+/**
+ * Whether the pod gets the guard's label. If the guard is turned off, outdated pods keep it, or their controllers would
+ * delete them all at once.
+ */
 export function needsGuard(view: ClusterView, pod: Pod, state: RolloutState | undefined): boolean {
   if (state === undefined) return isLabelled(view, pod, 'guarded');
   if (state === 'Released' || state === 'Surging' || state === 'Deadlocked') return false;

@@ -10,10 +10,10 @@ import { claimNames, type Site } from '../proofs/site.ts';
 import type { SuccessorView } from './successor-rules.ts';
 import type { Objection } from './blocker.ts';
 
-// Rules of the gate: would the pod's successor get a node, and start there?
+// Rules of the gate: would the new pod get a node, and start there?
 
 interface Obstacle extends Objection {
-  /** Otherwise the successor may find another node or volume. */
+  /** False if the new pod may still find another node or volume. */
   readonly isCertain: boolean;
 }
 
@@ -21,7 +21,10 @@ const KEEP_VOLUME: Advice = {
   text: 'To keep its volume, bind a new claim to it (docs/guides/dead-nodes.md#keeping-the-volume-of-a-deleted-claim)',
 };
 
-/** Undefined while the pod's site has not been read. A pod without a node has nothing to lose. */
+/**
+ * What would keep the new pod from starting; undefined while the pod's {@link Site} has not been read. A pod without a
+ * node has nothing to lose.
+ */
 export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
   if (pod.spec.nodeName === undefined) return [];
   const site = view.sites?.get(pod.metadata.uid ?? '');
@@ -39,7 +42,7 @@ export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Object
       };
 }
 
-/** Admission adds tolerations, selectors and requests. */
+/** The new pod as the scheduler would see it, after admission has added tolerations, selectors and requests. */
 function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
   const { admission } = rehearsalOf(view, pod) ?? {};
   if (admission?.kind === 'Admitted' && admission.pod !== undefined) return admission.pod;
@@ -116,7 +119,10 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
   ];
 }
 
-/** The scheduler lets a pod leave its `hostPath` behind. */
+/**
+ * Whether the data is tied to the node. That includes a `hostPath`, although the scheduler would move the pod away from
+ * it.
+ */
 function hasLocalData({ identities }: SuccessorView, pod: Pod, { volumes, nodes }: Site): boolean {
   const layout = layoutOf(pod, identities);
   const isOnHost = layout.ok && layout.value.volume?.hostPath !== undefined;
@@ -131,7 +137,10 @@ function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: S
   );
 }
 
-/** A Node is created with the taint not-ready. Until its first report that says less than the pod that runs there. */
+/**
+ * Treats a Node that has not reported yet as ready. It is created with the taint not-ready, but a pod that runs there
+ * shows that it works.
+ */
 function unlessUnreported(node: Node): Node {
   if (node.status?.conditions !== undefined) return node;
   const taints = node.spec?.taints?.filter(({ key }) => key !== 'node.kubernetes.io/not-ready') ?? [];

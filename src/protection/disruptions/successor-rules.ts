@@ -9,7 +9,7 @@ import type { Owners } from '../pods/workloads.ts';
 import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
 
-// Rules of the gate: would the pod's successor be created, and have a working `restore`? The operator knows that from its dry
+// Rules of the gate: would the new pod be created, and have a working `restore`? The operator knows that from its dry
 // runs, and commands know it from the operator's findings.
 
 export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
@@ -20,7 +20,7 @@ export interface SuccessorView extends ClusterView {
   /** By the pod's UID. */
   readonly sites?: ReadonlyMap<string, Site> | undefined;
   readonly registration?: { readonly problem: string | undefined } | undefined;
-  /** Those that are not accepted, if they are newer than the status. */
+  /** The findings that the spec does not accept. Set if they are newer than those in the status. */
   readonly findings?: readonly Doubt[];
 }
 
@@ -43,7 +43,7 @@ export const INJECT_RESTORE: Advice = {
 };
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
-/** The first finding against any pod's successor, or with one of `more` reasons. */
+/** The first finding that would affect any new pod, or that has one of the reasons in `more`. */
 export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_SUCCESSORS, ...more);
 }
@@ -71,7 +71,10 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
   return { message: 'the new pod would have no restore container', advice: injects ? CHECK : INJECT_RESTORE };
 }
 
-/** Any result will do: without the permission for dry runs, as after an upgrade of the image alone, restarts go on. */
+/**
+ * Waits for a dry run, whatever its result. So restarts go on without the permission for dry runs, as after an upgrade
+ * of the image alone.
+ */
 export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};
   const isNeverTried =

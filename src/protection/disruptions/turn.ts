@@ -4,19 +4,19 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 
-// The one record of a restart under way. The operator, its webhook and `repair` all take the turn before a pod goes, because
-// until the deletion nothing else shows that it is going.
+// The turn is a lock that lets one pod stop at a time, stored in an annotation. The operator, its webhook and `repair`
+// all take it first, because until the deletion nothing else shows that a pod is about to stop.
 
-/** Other webhooks may take that long before the pod is deleted. */
+/** How long a turn is valid. Other webhooks may take this long before the pod is deleted. */
 const TURN_MS = 30_000;
 
-/** The UID of the pod whose turn is recorded on this one. */
+/** The UID of the pod that has the turn, if this pod's annotation holds a valid one. */
 export function turnOn({ metadata }: Pod, nowMs: number): string | undefined {
   const [uid, at = ''] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
   return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? uid : undefined;
 }
 
-/** Another pod that has been allowed to go, and has not begun to yet. */
+/** Another pod that has the turn, and is not terminating yet. */
 export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | undefined {
   const granted = pods.map((each) => turnOn(each, nowMs));
   return pods.find(
@@ -26,8 +26,8 @@ export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | un
 }
 
 /**
- * Records that the pod may go, unless somebody else has been faster since `pods` were read. All write to the same pod, and only
- * to the version that they have read. Returns the pod as it is now.
+ * Takes the turn for the pod, and returns the pod as it is now; undefined if somebody else was faster. Everybody writes
+ * to the same pod, the first by name, and only to the version that they have read.
  */
 export async function takeTurn(
   client: Pick<KubeClient, 'mergePatch'>,

@@ -17,10 +17,10 @@ import { checkOrderedStart } from './ordered-start.ts';
 import { checkUnidentified } from './unidentified.ts';
 import type { Advice } from '../../domain/advice.ts';
 
-/** Leaves time to act before safekeepers refuse a copy. */
+/** A warning begins at this many segments, which leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
 
-/** Why a lost disk might not be healed. The operator and `check` judge alike. */
+/** Why a lost disk might not be healed. The operator and `check` both use this. */
 export function runChecks(all: Evidence): Finding[] {
   const evidence = { ...all, pods: all.pods.filter((pod) => !isTerminating(pod) && !isReplaced(all, idOf(all, pod))) };
   const hasNoPods = all.spec.source.kind === 'pods' && all.pods.length === 0;
@@ -40,7 +40,7 @@ export function runChecks(all: Evidence): Finding[] {
   const found = [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap(
     (check) => check(evidence),
   );
-  // On a dead node a pod terminates for ever.
+  // This check includes terminating pods, because on a dead node a pod terminates for ever.
   return [...found, ...checkUnidentified(all)];
 }
 
@@ -56,7 +56,7 @@ function checkPermission(evidence: Evidence): Finding[] {
   return [finding('PermissionMissing', message, APPLY_MANIFESTS)];
 }
 
-/** Neither matters while the webhook answers evictions. */
+/** Reports a foreign budget, or the refusal of our own. Neither matters while the webhook answers evictions. */
 function checkBudgets(evidence: Evidence): Finding[] {
   const { budgets, spec, evictionWebhook } = evidence;
   if (!isObstructed(spec, budgets) || evictionWebhook?.kind === 'Answers') return [];
@@ -105,7 +105,10 @@ function checkIds(evidence: Evidence): Finding[] {
   ];
 }
 
-/** An operator that was installed while a pod cannot be created has never seen that safekeeper. */
+/**
+ * Reports a workload that cannot create one of its pods. An operator that was installed meanwhile has never seen that
+ * safekeeper.
+ */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
   const short = evidence.pods
@@ -150,10 +153,13 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
   ];
 }
 
-/** Findings are about pods, and would vanish with them. And a refill needs its peers. */
+/**
+ * Reports safekeepers without a pod or a response. Otherwise a pod's findings would vanish with it, and the cluster
+ * would look protected. A refill also needs its peers.
+ */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart does not end protection, and does not begin it either.
+  // Ignore a planned restart only if there was no finding before: it neither ends protection nor begins it.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
@@ -201,7 +207,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const proofs = pods.flatMap((pod) => restoreReport(pod)?.proof ?? []);
   const problem = proofs.find(({ streamProblem }) => streamProblem !== undefined)?.streamProblem;
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
-  // A stream has no such limit.
+  // No finding if `restore` can stream the WAL, because a stream has no limit on segments.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';
@@ -285,7 +291,10 @@ function spreadOrAccept(evidence: Evidence, reason: string): Advice {
   };
 }
 
-/** Where the members are not known, any two safekeepers may be two of a timeline's three. */
+/**
+ * Finds a node or zone with a majority of some timeline's members. If the members are not known, any two safekeepers
+ * may be two of a timeline's three.
+ */
 function findMajority(evidence: Evidence, placeOf: (pod: Pod) => string | undefined) {
   const sets = memberSetsOf(evidence);
   for (const place of new Set(evidence.pods.map(placeOf))) {

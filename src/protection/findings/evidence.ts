@@ -23,15 +23,15 @@ export interface Evidence extends RolloutView {
   readonly guard?: GuardPolicyState | undefined;
   /** UIDs of the pods whose `restore` has responded. */
   readonly restoring?: ReadonlySet<string> | undefined;
-  /** Why a controller could not create the successor of the pod that the operator has evicted. */
+  /** Why a controller could not create a new pod after the operator evicted one. */
   readonly refusedCreation?: string | undefined;
   /** The safekeeper that is away for a planned restart. */
   readonly restarting?: number | undefined;
   readonly networkPolicies?: readonly NetworkPolicy[] | undefined;
   readonly operator?: OperatorImage | undefined;
-  /** Of the cluster's entry in the webhook that injects. */
+  /** The state of the cluster's entry in the webhook that injects `restore`. */
   readonly registration?: Registration | undefined;
-  /** Absent where the operator's own budget holds evictions back. */
+  /** Absent if the operator's own budget blocks evictions, so that the webhook is not needed for that. */
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;
   readonly withheld?: ProtectionStatus['withheld'];

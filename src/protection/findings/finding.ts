@@ -17,7 +17,7 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { storeMessage } from '../../api/command.ts';
 
-/** Causes come before what follows from them. docs/guides/protection.md explains each. */
+/** Sorted so that causes come before their effects. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
   'NoPods',
   'EqualIds',
@@ -61,7 +61,7 @@ export interface Finding extends Alarm {
 export const APPLY_MANIFESTS: Advice = { text: 'Run', action: { kind: 'Protect' }, rest: '' };
 export const APPLY_PATCHES: Advice = { text: 'Apply what', action: { kind: 'PrintPatches' }, rest: ' prints' };
 
-/** In backticks, for the notes of `check`. */
+/** The command in backticks, for the notes of `check`. */
 export function command({ name, namespace }: Named, action: Action): string {
   return `\`${commandOf(action, { namespace, cluster: name })}\``;
 }
@@ -101,7 +101,7 @@ export function sortFindings(findings: readonly Finding[]): Finding[] {
   return FINDING_REASONS.flatMap((reason) => findings.filter((each) => each.reason === reason));
 }
 
-/** The findings are sorted. */
+/** The condition `Protected`. `findings` must be sorted, because the first one gives the reason. */
 export function protectedCondition(
   { findings, accepted = [] }: Pick<ProtectionStatus, 'findings' | 'accepted'>,
   { name, namespace }: Named,

@@ -106,7 +106,7 @@ function checkRegistration(evidence: Evidence): Finding[] {
   return [finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix)];
 }
 
-/** Workloads mostly fail alike, so each reason is named once. */
+/** Reports each reason only once, because workloads usually fail in the same way. */
 function checkAdmission(evidence: Evidence): Finding[] {
   const all = evidence.rehearsals?.flatMap((rehearsal) => judgeAdmission(evidence, rehearsal) ?? []) ?? [];
   return all.filter(({ reason }, index) => all.findIndex((first) => first.reason === reason) === index);
@@ -203,7 +203,7 @@ function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
   return [finding('Undetermined', message, { text: "Grant the operator's service account the permission to get it" })];
 }
 
-/** The pod that has shown it is gone. */
+/** Reports why `restore` is withheld from new pods. This comes from the status, because the pod that failed is gone. */
 function checkTakenBack(evidence: Evidence): Finding[] {
   const { reason, message } = evidence.withheld ?? {};
   if (message === undefined) return [];
@@ -248,7 +248,7 @@ export function pullSecretMissing(evidence: Evidence, name: string): Finding {
   );
 }
 
-/** A start shows only what was so then, and a policy may come later. */
+/** Checks the current NetworkPolicies. A successful start is not enough, because a policy may have been added since. */
 function checkNetwork(evidence: Evidence): Finding[] {
   const { networkPolicies = [], pods, namespace, status, operator, spec } = evidence;
   if (spec.source.kind !== 'pods') return [];
@@ -270,14 +270,17 @@ function checkNetwork(evidence: Evidence): Finding[] {
   ];
 }
 
-/** The last report from a dying node cannot be renewed, and would block the new volume that ends the outage. */
+/**
+ * The pods that are not on a dead node. The last report from such a node cannot be renewed, and would block the new
+ * volume that ends the outage.
+ */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =
     status.protection?.outages?.filter(({ state, backSince }) => state !== 'Unknown' && backSince === undefined) ?? [];
   return pods.filter(({ spec }) => down.every(({ node }) => node !== spec.nodeName));
 }
 
-/** What the containers have found when their pods started. */
+/** Reports the problems that `restore` containers found when their pods started. */
 function checkStarts(evidence: Evidence): Finding[] {
   const { pods, namespace, spec } = evidence;
   const findings = outsideOutages(evidence).flatMap((pod) => {
@@ -291,7 +294,7 @@ function checkStarts(evidence: Evidence): Finding[] {
     const startedAtMs = Date.parse(
       restoreState(pod)?.terminated?.startedAt ?? restoreState(pod)?.terminated?.finishedAt ?? '',
     );
-    // A peer that was down then says nothing about the network.
+    // Count only peers that were ready at that time. One that was down says nothing about the network.
     const wasUp = (url: string) => (peer: Pod) =>
       spec.source.kind === 'pods' &&
       addressOf(peer, namespace, spec.source.pods).url === url &&
@@ -309,7 +312,10 @@ function checkStarts(evidence: Evidence): Finding[] {
   return findings.slice(0, USUAL_MEMBER_COUNT);
 }
 
-/** Without a finding nothing is known yet: a start has to have pulled the image and reached a peer. */
+/**
+ * Reports `Undetermined` until some start has pulled the image and reached a peer. The lack of other findings does not
+ * prove that `restore` works.
+ */
 function checkProof(evidence: Evidence): Finding[] {
   const { pods, rehearsals = [], operator, spec } = evidence;
   const isInjected = rehearsals.some(({ restore }) => restore === 'Webhook');

@@ -3,7 +3,7 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import { walPageMagic } from '../../safekeeper/wal/wal-page.ts';
 
-/** What a running safekeeper tells about its chances to be healed. */
+/** What a running safekeeper reports that matters for restoring its replicas. */
 export interface Survey {
   readonly dataDirectory?: string | undefined;
   /** It lacks the API that safekeepers got in July 2025. */
@@ -13,7 +13,7 @@ export interface Survey {
     readonly lacksGenerations: boolean;
     /** The timeline with the most segments that a copy needs. */
     readonly longest: { readonly name: string; readonly segments: number };
-    /** The first one that only `restore` can bring back, and whose WAL it cannot read. */
+    /** The first timeline that only `restore` can bring back, but whose Postgres version it cannot read. */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };
   /** Why parts are missing. */

@@ -4,10 +4,13 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
-/** A survey transfers about 1.5 KiB for each timeline, so large safekeepers get fewer. */
+/** The pause between surveys grows by this for each timeline, because a survey transfers about 1.5 KiB for each. */
 const PAUSE_PER_TIMELINE_MS = 50;
 
-/** The last survey of each safekeeper. One runs at a time, beside the reconcile, so that none delays the budget. */
+/**
+ * The last survey of each safekeeper. They run one at a time and in the background, so that they do not delay the
+ * update of the budget.
+ */
 export class Surveys {
   readonly results = new Map<number, Survey>();
   private readonly started = new Map<number, { readonly atMs: number; readonly podUid: string | undefined }>();

@@ -6,22 +6,26 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Advice } from '../../domain/advice.ts';
 
-/** Until then a pod may be starting. */
+/** A pod counts as down only after this time. Until then it may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
-/** So many commands fit a finding. */
+/** This many commands fit into one finding. */
 const PODS_SHOWN = 3;
 
-/** The node of such a pod may have died before the operator came. Without an id it has no outage, and gets no new disk. */
+/**
+ * Reports pods that are down and have never told their id, perhaps because their node died before the operator was
+ * installed. Without an id no outage is tracked, and the pod gets no new disk.
+ */
 export function checkUnidentified(evidence: Evidence): Finding[] {
   const { pods, identities, nowMs, status } = evidence;
   const isDown = (pod: Pod) =>
     !isReady(pod) &&
-    // A refill may take long.
+    // A pod with a known id does not count while `restore` runs, because a refill may take long.
     !(isInRestore(pod) && idOf(evidence, pod) !== undefined) &&
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
   const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
   if (down.length === 0 || status.conditions === undefined) return [];
-  // A volume that is bound already may have timelines of which nobody has heard.
+  // In a new cluster this matters only for a volume that is bound already, which may have timelines that nobody knows
+  // of.
   if (isNewCluster(evidence) && !down.some(isPinned)) return [];
   const shown = down.slice(0, PODS_SHOWN);
   const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);

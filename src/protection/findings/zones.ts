@@ -4,7 +4,7 @@ import { unlessMissing } from '../api-calls.ts';
 import { NODES, ZONE } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 
-/** By node; undefined for a node without a zone. Nodes that may not be read are absent. */
+/** The zone of each node; undefined for a node without one. Nodes that may not be read are absent. */
 export type Zones = ReadonlyMap<string, string | undefined>;
 
 export async function readZones(

@@ -17,7 +17,7 @@ interface Mutation {
 type Policy = KubeObject & { readonly spec?: { readonly mutations?: readonly Mutation[] } };
 type Client = Pick<KubeClient, 'get' | 'apply' | 'delete'>;
 
-/** Where the policy is, and what it goes with. */
+/** The policy's API version, and the owner with which it is deleted. */
 export interface PolicyPlace {
   readonly version: string;
   readonly owner: OwnerReference;
@@ -27,9 +27,9 @@ const GROUP = 'admissionregistration.k8s.io';
 const PLURAL = 'mutatingadmissionpolicies';
 /** Stable in Kubernetes 1.36. The others need a feature gate. */
 const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
-/** A third of what etcd stores. It is enough for about a hundred safekeepers in sets of three. */
+/** The policy's size limit, a third of etcd's. It is enough for about a hundred safekeepers in sets of three. */
 const POLICY_BYTES_MAX = 512 * 1024;
-/** The first line of each expression says whose it is. */
+/** The first line of each expression, which names its cluster and safekeeper. */
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
 const APPLY = { fieldManager: MANAGED_BY, force: true };
 
@@ -72,7 +72,7 @@ export async function writePolicy(
     await unlessMissing(client.delete(bindings, at, {}, signal));
   }
   if (expressions.length > 0) {
-    // Only an apply can create an object under a permission that names it.
+    // Use apply, because RBAC can limit it to one name, but cannot do that for create.
     if (!semanticEqual(expressions, before) || ownerOf(present?.metadata) !== owner.uid)
       await client.apply(
         policies,
@@ -101,7 +101,8 @@ function specOf(expressions: readonly string[]): object {
       },
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
     },
-    // It sees all pods of these namespaces. A safekeeper's pod that it fails on is left to the webhook's failure policy.
+    // Ignore errors, because the policy sees all pods of these namespaces. If it fails on a safekeeper's pod, the
+    // webhook's failure policy decides.
     failurePolicy: 'Ignore',
     reinvocationPolicy: 'Never',
     mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),

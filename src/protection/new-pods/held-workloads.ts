@@ -6,19 +6,22 @@ import { listIfPossible, unlessMissing } from '../api-calls.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { WakeUps } from '../wake-ups.ts';
 
-/** How long a webhook that is back may take until its Service leads to it. */
+/** How long it may take until the Service routes to a webhook that is back. */
 const RETURN_MS = 120_000;
 const INTERVAL_MS = 5_000;
 
 type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatchStatus'> };
 
 /**
- * A controller whose pod was refused for lack of the webhook doubles its pause each time, up to 17 minutes. Any change of its
- * workload makes it try at once. So once the webhook is back, workloads that lack pods get a new annotation.
+ * Makes workloads retry at once when the webhook is back. A controller whose pod was refused doubles its pause each
+ * time, up to 17 minutes. Any change of its workload ends that pause, so workloads that lack pods get a new annotation.
  */
 export class HeldWorkloads {
   private readonly options: Options;
-  /** Monotonic. Undefined from when the webhook was away until the first attempt. */
+  /**
+   * Monotonic time until which workloads are woken. Undefined from an outage of the webhook until the first attempt
+   * after it.
+   */
   private untilMs: number | undefined;
   private nextMs = -Infinity;
 
@@ -45,7 +48,7 @@ export class HeldWorkloads {
         const lacksPod = (status?.replicas ?? 0) < (spec.replicas ?? 1);
         if (!lacksPod || !matchesSelector(selector, spec.template.metadata?.labels ?? {})) continue;
         heldCount++;
-        // The permission for the status cannot change the template.
+        // The annotation is written through the status subresource, whose permission cannot change the pod template.
         const patch = { metadata: { annotations: { [annotations.retry]: formatTimestamp(clock.wallTimeMs()) } } };
         await unlessMissing(client.mergePatchStatus(type, metadata, patch, signal));
       }

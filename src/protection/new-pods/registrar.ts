@@ -27,10 +27,13 @@ export interface RegistrarOptions extends WakeUps {
   readonly log: Logger;
 }
 
-/** What came of the last attempt to register each entry of the webhook that is wanted. */
+/** The result of the last attempt to register each wanted entry of the webhook. */
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
-/** Only an upgrade of Kubernetes changes whether it has policies, and in which version. */
+/**
+ * This check is rare, because only an upgrade of Kubernetes changes whether it has mutating policies, and in which
+ * version.
+ */
 const POLICY_RECHECK_MS = 60 * 60_000;
 
 /** Tells the API server what to do with one cluster's pods: when to call the webhook, and what to add without it. */
@@ -53,7 +56,10 @@ export class Registrar {
     };
   }
 
-  /** What the cluster's budget goes with. An owner that was deleted has taken the budget along, so it is read again then. */
+  /**
+   * The owner with which the cluster's budget is deleted. It is read again when the budget has changed, because
+   * deleting the owner removes the budget too.
+   */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;
     if (webhook === undefined) return undefined;
@@ -87,7 +93,10 @@ export class Registrar {
     return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
   }
 
-  /** The policy only shortens a wait, so its failure is no finding. */
+  /**
+   * Updates the admission policy. A failure is only logged: without the policy, new pods merely have to wait for the
+   * webhook.
+   */
   private async keepPolicy({ signal }: Round, evidence: Evidence, webhook: WebhookEndpoint, injects: boolean) {
     const { client, log } = this.options;
     const write = async () => {
@@ -95,7 +104,7 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // A dry run shows when somebody has deleted it.
+      // The results of dry runs are part of the input, because they show when somebody has deleted the policy.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),
@@ -116,7 +125,7 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // The policy first: the webhook's entries are how a later operator finds what is left.
+  // Remove the policy first, because a later operator finds leftovers by the webhook's entries.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

@@ -16,7 +16,10 @@ import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '
 
 // What the webhook would add to each safekeeper's next pod, as an expression that the API server evaluates while no operator runs.
 
-/** By safekeeper id. `Keep`: it has no pod now, as in a shutdown, so what was written for its last one stays. */
+/**
+ * The expression for each safekeeper id. `Keep` means that it has no pod now, as in a shutdown, so the expression for
+ * its last pod stays.
+ */
 export type StandingInjections = ReadonlyMap<number, string>;
 
 export const KEEP = 'Keep';
@@ -29,7 +32,7 @@ export function planStandingInjections(evidence: Evidence): StandingInjections {
   return new Map(
     wanted.flatMap(({ id }) => {
       const pod = pods.find((each) => idOf(evidence, each) === id);
-      // A workload that could not be read may have another template than the pod.
+      // Keep the old expression if the workload could not be read, because its template may differ from the pod.
       const isUnread = pod !== undefined && hasTemplate(pod) && !evidence.owners.has(pod);
       const expression =
         pod === undefined || operator === undefined || isUnread
@@ -74,7 +77,10 @@ function expressionFor(evidence: Evidence, discovery: PodDiscovery, pod: Pod, im
   return `${conditions.join(' &&\n')} ?\n${patches.flat().join(' +\n')} : []`;
 }
 
-/** A Deployment's pod has no name yet. */
+/**
+ * The condition that matches the pod's replacement: by name, or by ReplicaSet for a Deployment, whose pod has no name
+ * yet.
+ */
 function isSuccessorOf(pod: Pod): string {
   const { kind, name } = workloadOf(pod) ?? {};
   if (kind !== 'Deployment') {
@@ -90,7 +96,10 @@ function isSuccessorOf(pod: Pod): string {
   return some('object.metadata.ownerReferences', 'o', ...isOwner);
 }
 
-/** A template may change while no operator runs. The container must not then refill another directory, or as another user. */
+/**
+ * The conditions that the new pod still has the same layout. The template may change while no operator runs, and
+ * `restore` must not then refill another directory, or run as another user.
+ */
 function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: Layout, restore: Container): string[] {
   const isOfDirectory = (value = '') =>
     value.startsWith('/') && (value.includes(dataDirectory) || dataDirectory.includes(value));
@@ -120,7 +129,10 @@ function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: 
   ];
 }
 
-/** More people may read the policy than the pod. So the values of the safekeeper's variables, which may be keys, come from the pod. */
+/**
+ * Makes the policy copy the values of the safekeeper's variables from the pod, instead of containing them. They may be
+ * keys, and more people may read the policy than the pod.
+ */
 function withoutSecrets(restore: Container, main: Container): object {
   const own = `object.spec.containers.filter(c, c.name == ${literal(main.name)})[0]`;
   const env = restore.env?.map((variable) => {

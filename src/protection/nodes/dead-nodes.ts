@@ -50,7 +50,7 @@ export interface DeadNodesOptions extends OutagesOptions {
 export interface NodesOutcome {
   readonly protection: Pick<ProtectionStatus, 'outages' | 'retainedVolumes'>;
   readonly internal: Pick<NonNullable<SafekeeperClusterStatus['internal']>, 'places' | 'newDisk'>;
-  /** The pod that it has just taken away. */
+  /** The event for a pod that this reconcile has evicted or deleted. */
   readonly removal?: PodEvent | undefined;
 }
 
@@ -65,10 +65,13 @@ interface Turn {
 }
 
 const SURROUNDINGS_RECHECK_MS = 20_000;
-/** A decision whose claim still stands after this time is given up. */
+/** A decision is given up if its claim has not been deleted after this time. */
 const START_TIMEOUT_MS = 5 * 60_000;
 
-/** Names the nodes that are down, and with `replaceVolumesAfter` gives their safekeepers new volumes: one step a reconcile. */
+/**
+ * Reports nodes that are down. With `replaceVolumesAfter` it gives their safekeepers new volumes, one step in each
+ * reconcile.
+ */
 export class DeadNodes {
   private readonly options: DeadNodesOptions;
   private readonly outages: Outages;
@@ -76,7 +79,10 @@ export class DeadNodes {
   /** By safekeeper, while an outage lasts. */
   private readonly surroundings = new Map<number, Recent<Surroundings>>();
   private readonly recent;
-  /** Monotonic. The other safekeepers' timelines have to be read after this, before the claim goes. */
+  /**
+   * Monotonic time of the decision. The other safekeepers' timelines must be read after it, before the claim is
+   * deleted.
+   */
   private decidedAtMs: number;
 
   constructor(options: DeadNodesOptions) {
@@ -188,7 +194,10 @@ export class DeadNodes {
     return result;
   }
 
-  /** Decides once more, on the newest facts. By the stored decision two operators agree on one, and the webhook knows it. */
+  /**
+   * Plans the step again on the newest facts, just before it is taken. The decision must be stored in the status by
+   * then, so that two operators agree on it and the webhook knows it.
+   */
   private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
     const { client } = this.options;
     const { round, evidence, cluster, decided } = turn;
@@ -237,7 +246,9 @@ export class DeadNodes {
     };
   }
 
-  /** A volume is listed from the end of its claim until somebody deletes it. */
+  /**
+   * Updates the list of retained volumes. A volume is listed from the deletion of its claim until somebody deletes it.
+   */
   private async readRetained({ signal }: Round, before: readonly RetainedVolume[], facts: DiskFacts | undefined) {
     const added = facts === undefined || hasOldVolume(facts) ? undefined : facts.decided?.volume;
     const all = [added ?? [], before.filter(({ volume }) => volume !== added?.volume)]
@@ -279,7 +290,7 @@ interface Advance {
   readonly removal?: PodEvent;
 }
 
-/** A node that is down comes before a cordoned one. */
+/** The outage to work on next. A node that is down comes before a cordoned one. */
 function nextOutage(view: ClusterView, outages: readonly Outage[], decided: NewDisk | undefined): Outage | undefined {
   const open = outages.filter(
     ({ safekeeper }) => (decided?.safekeeper ?? safekeeper) === safekeeper && neededIds(view).includes(safekeeper),
@@ -287,7 +298,7 @@ function nextOutage(view: ClusterView, outages: readonly Outage[], decided: NewD
   return open.find(({ state }) => state !== 'Cordoned') ?? open[0];
 }
 
-/** As the status has it. */
+/** The outcome that the status has stored. */
 function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutcome {
   return {
     protection: { outages: protection?.outages, retainedVolumes: protection?.retainedVolumes },
@@ -295,7 +306,10 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
   };
 }
 
-/** A decision that is over stays, for the time of the next one. One that was withdrawn has changed nothing. */
+/**
+ * The decision to store after this step. One that is over is kept, because its time limits the next one. One that was
+ * withdrawn is dropped, because it has changed nothing.
+ */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;
   if (step.kind === 'Decide') return step.disk;

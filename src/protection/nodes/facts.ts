@@ -24,13 +24,13 @@ const STORAGE_CLASSES: ResourceType<StorageClass> = {
   kind: 'StorageClass',
   namespaced: false,
 };
-/** In a large Kubernetes only so many nodes are considered for the successor, because the pods of each are read. */
+/** In a large Kubernetes only this many nodes are considered for the new pod, because the pods of each must be read. */
 const CANDIDATES_MAX = 50;
 const READ_CONCURRENCY = 8;
 const AUTOSCALER_STATUS = { namespace: 'kube-system', name: 'cluster-autoscaler-status' };
 const KARPENTER_LABEL = 'karpenter.sh/nodepool';
 
-/** What Kubernetes has outside the cluster's namespace. */
+/** The Kubernetes objects, beyond the cluster's own pods, that decide where a new volume can go. */
 export interface Surroundings {
   readonly nodes: readonly Node[];
   readonly volumes: readonly PersistentVolume[];
@@ -39,21 +39,24 @@ export interface Surroundings {
   readonly next: Pod | undefined;
   /** How many pods that workload wants. */
   readonly podCount?: number | undefined;
-  /** Those of the safekeeper's pod beside the one with its data, unless they are being deleted. */
+  /** The pod's claims other than the one with the safekeeper's data, unless they are being deleted. */
   readonly otherClaims: readonly Claim[];
-  /** Nodes that it may fit, and the pods on them. */
+  /** Nodes that the new pod may fit on, and the pods on them. */
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
-  /** Pods of the namespace that a view leaves out: the cluster's that have ended, and those of others. Both hold their claims. */
+  /**
+   * Pods of the namespace that `ClusterView` leaves out, but that still hold their claims: the cluster's own that have
+   * ended, and unrelated ones.
+   */
   readonly ended: readonly Pod[];
   readonly foreign: readonly Pod[];
-  /** Absent where none shows itself. */
+  /** Absent if there is no sign of an autoscaler. */
   readonly autoscaler?: 'Karpenter' | 'ClusterAutoscaler' | undefined;
 }
 
 /** All that the replacement of one safekeeper's volume is decided on. */
 export interface DiskFacts extends Surroundings {
-  /** Its pods were read before the claim. */
+  /** The view's pods were read before the claim. */
   readonly view: ClusterView;
   readonly id: number;
   readonly claim: Claim | undefined;
@@ -61,9 +64,12 @@ export interface DiskFacts extends Surroundings {
   readonly outage: Outage | undefined;
   /** What has been decided and stored. */
   readonly decided: NewDisk | undefined;
-  /** Why the next pod would not be admitted with `restore`, as far as the one who asks can tell. */
+  /** Why the next pod would not be admitted with `restore`, as far as the caller can tell. */
   readonly successorProblem: string | undefined;
-  /** Absent when a person asks, who does not wait for a node, and may accept a majority on one. */
+  /**
+   * The operator's limits. Absent for a person's command, which does not wait for the node, and may accept a majority
+   * on one node.
+   */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** A person gives the disk up, although timelines need it. */
   readonly acceptsLoss?: boolean | undefined;
@@ -72,7 +78,10 @@ export interface DiskFacts extends Surroundings {
 
 type Reader = Pick<KubeClient, 'get' | 'list'>;
 
-/** A Deployment creates the next pod while the last one is still there. The scheduled one comes first. */
+/**
+ * The safekeeper's pods, the scheduled one first. There may be two, because a Deployment creates the next while the
+ * last one is still there.
+ */
 export function podsOf(view: ClusterView, id: number): Pod[] {
   const isWaiting = ({ spec }: Pod) => Number(spec.nodeName === undefined);
   return view.pods.filter((pod) => idOf(view, pod) === id).toSorted((a, b) => isWaiting(a) - isWaiting(b));
@@ -147,7 +156,10 @@ export async function readSurroundings(
   };
 }
 
-/** Takes turns among the zones, and among nodes with and without a free volume, because names often sort by zone or pool. */
+/**
+ * A sample that alternates between zones, and between nodes with and without a free volume. The first nodes by name are
+ * often all of one zone or pool.
+ */
 function sampleOf(nodes: readonly Node[], volumes: readonly PersistentVolume[]): Node[] {
   const free = volumes.filter(({ spec }) => spec?.claimRef?.uid === undefined);
   const withVolume = new Set(free.map((volume) => nodeOfVolume(volume, nodes)));
@@ -178,7 +190,7 @@ async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: Ab
   return typeof status === 'object' ? 'ClusterAutoscaler' : undefined;
 }
 
-/** With the permissions of one namespace, what the others use is unknown. */
+/** The pods on a node. Empty if the operator may read only one namespace, so that the usage by others is unknown. */
 async function podsOn(client: Reader, { metadata }: Node, signal: AbortSignal): Promise<readonly Pod[]> {
   const selection = { fieldSelector: `spec.nodeName=${metadata.name}` };
   return (await unlessForbidden(client.list(PODS, selection, undefined, signal)))?.items ?? [];

@@ -18,7 +18,10 @@ export interface PodKeeperOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'get' | 'list' | 'mergePatch'>;
 }
 
-/** Lets pods tolerate a dead node for ever, where their eviction could not move them. It acts beforehand: the operator may die too. */
+/**
+ * Lets pods tolerate a dead node for ever if an eviction could not move them anyway. It does so in advance, because the
+ * operator may die with the node.
+ */
 export class PodKeeper {
   private readonly client: PodKeeperOptions['client'];
   private readonly local: Recent<boolean[]>;
@@ -44,7 +47,7 @@ export class PodKeeper {
       if (areLocal[index] === true || isBlocked(pod)) await this.tolerate(pod, signal);
   }
 
-  /** A pod may get more tolerations, and other times for those that it has. */
+  /** Kubernetes allows adding tolerations to an existing pod, and changing the times of those that it has. */
   private async tolerate({ metadata, spec }: Pod, signal: AbortSignal): Promise<void> {
     const own = spec.tolerations ?? [];
     const tolerations = [
@@ -59,7 +62,7 @@ export class PodKeeper {
     ];
     const patch = { metadata: { resourceVersion: metadata.resourceVersion }, spec: { tolerations } };
     await this.client.mergePatch(PODS, metadata, patch, signal).catch((error: unknown) => {
-      // The change that was faster causes another reconcile.
+      // Ignore a conflict: the other change triggers another reconcile.
       if (!(error instanceof KubeApiError && [404, 409].includes(error.code))) throw error;
     });
   }

@@ -12,8 +12,8 @@ import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// "A node that is gone" in docs/internals/starts.md. Each step follows from the stored decision and from the objects as they are,
-// so whoever comes after a crash goes on.
+// "A node that is gone" in docs/internals/starts.md. Each step follows from the stored decision and the current
+// objects, so anybody can continue after a crash.
 
 export type DiskStep =
   /** Nothing has been deleted, and nothing may be. A stored decision is void. */
@@ -29,15 +29,23 @@ export type DiskStep =
 export type DiskWrite =
   | { readonly kind: 'Retain'; readonly volume: PersistentVolume }
   | { readonly kind: 'DeleteClaim'; readonly claim: Claim }
-  /** `Force`: no kubelet will confirm its end. `Evict`: it may serve, so the budget has a say. */
+  /**
+   * `Force`: no kubelet will confirm that the pod has ended. `Evict`: it may be serving, so the budget must allow it.
+   */
   | { readonly kind: 'DeletePod'; readonly pod: Pod; readonly how: 'Delete' | 'Force' | 'Evict' }
   | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
 
-/** Between two replacements by the operator, so that a fault which kills node after node does not take disk after disk. */
+/**
+ * The minimum time between two replacements by the operator, so that a fault which kills node after node does not cost
+ * disk after disk.
+ */
 const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
 /** Nodes that go down within this time of each other have a common cause, which usually ends. */
 const AT_ONCE_MS = 15 * 60_000;
-/** By these Kubernetes ties a claim to its volume and node. The last would bring them back. */
+/**
+ * The annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` would bring
+ * them back.
+ */
 const BINDING_ANNOTATION =
   /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$|\/last-applied-configuration$/;
 
@@ -47,13 +55,15 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // A safekeeper that has returned too late would lose its disk at any next restart. Better now, with the budget's consent.
+  // If the safekeeper is back but its claim is already being deleted, it would lose its disk at any later restart.
+  // Better evict it now, when the budget allows it.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const why = alive ?? whyNeeded(facts) ?? (isIntact ? whyNotNow(facts, claim) : undefined);
   if (why !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', why };
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
-  // A pod without a node does not hold the claim, and would take the new one as it is.
+  // Delete an unsuitable pod that has no node yet. It does not hold the old claim, and would start on the new one as it
+  // is.
   const unfit = unfitPod(facts, decided);
   if (unfit !== undefined) return deletePod(facts, unfit);
   if (isIntact) return { kind: 'DeleteClaim', claim };
@@ -94,11 +104,11 @@ export function dueAtMs({ view, outage, operator }: DiskFacts): number {
     : Math.max(dueMs, startableSinceMs(view, outage) + Math.max(delayMs, MOUNT_TIMEOUT_MS));
 }
 
-/** The old claim is gone. */
+/** The steps after the old claim is gone. */
 function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   if (hasOldVolume(facts)) return { kind: 'Done' };
   const users = usersOf(facts, decided);
-  // Somebody has removed the claim's finalizer, so the old pod may have outlived it.
+  // The old pod may still be there, if somebody has removed the claim's finalizer.
   const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
   const pod = old ?? unfitPod(facts, decided);
   const why = old === undefined ? facts.successorProblem : (whyAlive(facts) ?? whyNeeded(facts));
@@ -107,7 +117,7 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
 }
 
-/** The old claim still has it, or a person has bound a new one to it. */
+/** Whether the claim is bound to the old volume: it is still the old claim, or a person has bound a new one to it. */
 export function hasOldVolume({ claim, decided }: DiskFacts): boolean {
   return decided?.volume !== undefined && claim?.spec.volumeName === decided.volume.volume;
 }
@@ -120,7 +130,10 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
   return sharing === undefined ? undefined : `pod ${sharing.metadata.name} uses claim ${name}, too`;
 }
 
-/** A successor is kept off the nodes that its peers have when it is created. */
+/**
+ * Waits while another safekeeper's new pod has no node. A new pod is kept off only the nodes that its peers have when
+ * it is created.
+ */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
   const [waiting] = others.flatMap((disk) =>
@@ -131,12 +144,12 @@ function whyNotYet(facts: DiskFacts): string | undefined {
     : `pod ${waiting.metadata.name} has no node for its new disk yet, and both could get the same`;
 }
 
-/** Whether the disk is dispensable, and can be refilled. Asked again before each deletion. */
+/** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */
 function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): string | undefined {
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // The first two also hold between two pods.
+  // The first two checks also apply while the safekeeper has no pod.
   return (
     (purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined) ??
     successorProblem ??
@@ -155,7 +168,10 @@ function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefin
   return isSpare && status.timelines?.unavailable === undefined ? undefined : 'timelines cannot do without it';
 }
 
-/** Only a kubelet can confirm the end of a process. The state of a Node, and its deletion, are signs. */
+/**
+ * Why the old process may still run. Only a kubelet can confirm that it has ended; a Node's state or deletion is only a
+ * sign.
+ */
 function whyAlive(facts: DiskFacts): string | undefined {
   const { view, id, outage } = facts;
   const pods = podsOf(view, id);
@@ -177,14 +193,14 @@ export function notSilent(id: number): string {
   return `the operator has not found safekeeper ${id} silent yet`;
 }
 
-/** What a decision rests on until the claim is deleted. */
+/** The conditions of a decision that must still hold until the claim is deleted. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
-  // Between two pods there is none to place.
+  // Skip the placement while the safekeeper has no pod.
   const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
 
-/** What the operator leaves to a person. */
+/** Why the operator leaves the replacement to a person. */
 function whyNotAlone(facts: DiskFacts): string | undefined {
   const { view, id, operator, volume, nodes } = facts;
   if (operator === undefined) return undefined;
@@ -199,7 +215,7 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   return operator.heldBy ?? whyAwaitHome(facts, home);
 }
 
-/** Why the disk may yet be of use. */
+/** Why the operator waits for the node with the disk, which may still be of use. */
 function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
   if (holdsUpDrain(facts, home)) return undefined;
   if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
@@ -207,9 +223,10 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * One drained node may be in maintenance, and take its pod back. An upgrade that has gone on to the node of another safekeeper
- * waits for this one, and after a timeout it may remove that pod in spite of the budget. Maintenance may cordon two nodes as well, but
- * only an upgrade brings a new node, unless it leaves that to an autoscaler.
+ * Whether this safekeeper holds up a node upgrade. One drained node may just be in maintenance, and take its pod back.
+ * But an upgrade that has gone on to another safekeeper's node waits for this one, and after a timeout it may remove
+ * that pod despite the budget. Maintenance may cordon two nodes too, but only an upgrade adds a new node, or leaves
+ * that to an autoscaler.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -220,7 +237,10 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
   return isDrained && view.pods.some(({ spec }) => spec.nodeName !== home && isCordoned(spec.nodeName));
 }
 
-/** A machine that was replaced or wiped registers under its old name. A return after the decision voids the decision. */
+/**
+ * Whether the node is back without the disk: a replaced or wiped machine registers under its old name. A return after
+ * the decision does not count, and cancels the decision.
+ */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;
   if (outage?.backSince === undefined || (decided !== undefined && outage.backSince >= decided.decidedAt)) return false;
@@ -236,11 +256,14 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
   return Date.parse(node?.metadata.creationTimestamp ?? '') > Date.parse(volume?.metadata.creationTimestamp ?? '');
 }
 
-/** Waiting saves no disk that has gone with its machine, as one after another does in the upgrade of a node pool. */
+/**
+ * Applies the limit of one replacement an hour. It is skipped if the disk is gone with its machine, as in the upgrade
+ * of a node pool, because waiting saves nothing then.
+ */
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;
   if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
-  // A command that has stopped halfway is finished.
+  // A command that has stopped halfway on this same claim does not count, so that the operator can finish it.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,
@@ -249,7 +272,7 @@ function whyTooSoon(facts: DiskFacts): string | undefined {
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {
-  // A node that was drained has been switched off on purpose.
+  // Drained nodes do not count as down, because they were switched off on purpose.
   const others = nodes.filter(
     (node) => node.metadata.name !== home && (isUp(node) || node.spec?.unschedulable !== true),
   );
@@ -295,7 +318,8 @@ function emptyLike({ metadata, spec }: Claim): Pick<Claim, 'metadata' | 'spec'> 
     Object.entries(metadata.annotations ?? {}).filter(([key]) => !BINDING_ANNOTATION.test(key)),
   );
   const { volumeName: _volume, dataSource: _source, dataSourceRef: _reference, ...request } = spec;
-  // An owner that is the old pod would take the new claim along. To block an owner's deletion takes a permission for it.
+  // Drop the old pod as an owner, or the new claim would be deleted with it. Clear `blockOwnerDeletion`, which needs a
+  // permission for the owner.
   const owners = ownerReferences
     .filter(({ kind }) => kind !== 'Pod')
     .map((owner) => ({ ...owner, blockOwnerDeletion: false }));

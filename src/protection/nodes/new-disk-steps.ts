@@ -11,7 +11,10 @@ export function isWrite(step: DiskStep): step is DiskWrite {
   return ['Retain', 'DeleteClaim', 'DeletePod', 'CreateClaim'].includes(step.kind);
 }
 
-/** Changes only the very object that was planned for. Returns what it has done, or undefined if that has changed or must wait. */
+/**
+ * Carries out a step, only on the exact object that it was planned for. Returns what it has done, or undefined if that
+ * object has changed or the step must wait.
+ */
 export async function takeStep(
   client: Pick<KubeClient, 'create' | 'delete' | 'evict' | 'mergePatch'>,
   namespace: string,
@@ -28,13 +31,13 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // Not one that was bound meanwhile, to a volume that is not retained.
+        // The preconditions protect a claim that was bound meanwhile, to a volume that is not retained.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }
       case 'DeletePod': {
         const { name, uid = '', resourceVersion = '' } = step.pod.metadata;
-        // Not one that was scheduled meanwhile, or whose kubelet has reported again.
+        // The preconditions protect a pod that was scheduled meanwhile, or whose kubelet has reported again.
         const options = {
           preconditions: { uid, resourceVersion },
           ...(step.how === 'Force' ? { gracePeriodSeconds: 0 } : {}),

@@ -22,13 +22,13 @@ export interface OutagesOptions extends WakeUps {
 
 type NodeReading = ReturnType<typeof stateOf> | { readonly state: 'Unknown'; readonly sinceMs: number };
 
-/** Of one safekeeper that does not serve, at one place. */
+/** The observation of one safekeeper that does not serve, at its last place. */
 interface Watch {
   readonly place: Place;
   readonly node: Recent<NodeReading>;
   heard?: Heard;
   turn: number;
-  /** Monotonic. Infinity while a probe runs. */
+  /** Monotonic time of the next probe. Infinity while a probe runs. */
   dueMs: number;
 }
 
@@ -37,7 +37,10 @@ const PROBE_INTERVAL_MS = 5_000;
 const POD_STATUS_LAG_MS = 30_000;
 const UNKNOWN = { state: 'Unknown', sinceMs: Number.NaN } as const;
 
-/** Knows where each safekeeper last ran. While one does not serve, it reads that node, and listens for the old process. */
+/**
+ * Remembers where each safekeeper last ran. While one does not serve, it reads that node, and probes for signs of the
+ * old process.
+ */
 export class Outages {
   private readonly options: OutagesOptions;
   private readonly watches = new Map<number, Watch>();
@@ -46,7 +49,10 @@ export class Outages {
     this.options = options;
   }
 
-  /** Probes run beside the reconcile, so that an address which hangs delays no budget. */
+  /**
+   * Returns the current places and outages. Probes run in the background, so that an address which hangs does not delay
+   * the budget.
+   */
   async update(view: ClusterView, cluster: ScannedCluster, signal: AbortSignal) {
     const [places, outages]: [Place[], Outage[]] = [[], []];
     const known = view.spec.source.kind === 'pods' ? (view.status.safekeepers ?? []) : [];
@@ -69,13 +75,16 @@ export class Outages {
     return { places, outages };
   }
 
-  /** Probes now, and returns whether that has found it silent. */
+  /** Probes now, and returns whether the safekeeper gave no sign of life. */
   async confirmSilence(id: number, view: ClusterView, cluster: ScannedCluster, signal: AbortSignal): Promise<boolean> {
     const watch = this.watches.get(id);
     return watch !== undefined && (await this.probe(watch, view, cluster, signal)).kind === 'Silent';
   }
 
-  /** A pod may have a node but never get an address. Of one that is not scheduled, only its local volume names a node. */
+  /**
+   * Adds the node to a place that lacks it, because its pod never got an address. If the pod is not scheduled, only its
+   * local volume names a node.
+   */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
     if (place.node !== undefined || pod === undefined) return place;
@@ -156,7 +165,7 @@ function hasAddress(pod: Pod | undefined): pod is Pod & { readonly status: { rea
   return pod?.status?.podIP !== undefined;
 }
 
-/** By IP address, because DNS drops the name of a pod that is not ready. */
+/** The place uses the IP address, because DNS drops the name of a pod that is not ready. */
 function placeOf({ spec: { source }, namespace }: ClusterView, safekeeper: number, pod: Pod): Place {
   const url = source.kind === 'pods' ? urlOf(pod, namespace, { ...source.pods, host: undefined }) : undefined;
   return { safekeeper, podUid: pod.metadata.uid, node: pod.spec.nodeName, url };
@@ -177,7 +186,7 @@ function whileDown(
   return { safekeeper, node, state, since: Number.isNaN(sinceMs) ? noticed : formatTimestamp(sinceMs) };
 }
 
-/** A node may be back without its disk, even if it was never seen away. */
+/** The outage on a node that is up, if any. The node may be back without its disk, even if it was never seen down. */
 function whileUp(
   { safekeeper, node }: Place,
   before: Outage | undefined,
@@ -191,12 +200,15 @@ function whileUp(
   }
   const { state, since, backSince = formatTimestamp(nowMs) } = before;
   const backMs = Date.parse(backSince);
-  // At first the status of a pod is still the one from before the outage.
+  // Wait a moment, because at first the pod's status is still the one from before the outage.
   const isOver = nowMs - backMs >= POD_STATUS_LAG_MS && pods.some((pod) => hasMounted(pod, backMs));
   return isOver ? undefined : { safekeeper, node, state, since, backSince };
 }
 
-/** Without a clear probe, as after a restart of the operator, what the status says of silence and signs stands. */
+/**
+ * Adds the result of the last probe. Without a clear one, as after a restart of the operator, the status's earlier
+ * result stays.
+ */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;
   if (heard?.kind === 'Alive') return { ...outage, signOfLife: heard.sign };

@@ -10,8 +10,8 @@ export const ONLY_RETAINS = [
 ].join(' && ');
 
 /**
- * What `replaceVolumesAfter` needs, and no installation has without it. RBAC cannot limit a patch of volumes to one field, so a
- * policy does, and comes first.
+ * The permissions that `replaceVolumesAfter` needs, which no installation has otherwise. RBAC cannot limit a patch of
+ * volumes to one field, so an admission policy does that, and is applied first.
  */
 export function volumePermissions(name: string, account: Required<ObjectName>, namespace: string): Manifest[] {
   const metadata = {
@@ -49,7 +49,10 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
   ];
 }
 
-/** CEL that names only the exception, so that it also holds for the fields of later Kubernetes versions. */
+/**
+ * CEL that allows a change of one field only. It names just that field, so that it also covers the fields of later
+ * Kubernetes versions.
+ */
 function unchanged(part: string, exception: string): string[] {
   const within = (one: string, other: string) =>
     `${one}.all(k, k == '${exception}' || k in ${other} && ${one}[k] == ${other}[k])`;

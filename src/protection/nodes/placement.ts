@@ -32,7 +32,7 @@ function lastNodeOf(view: ClusterView, id: number): string | undefined {
   return podsOf(view, id)[0]?.spec.nodeName ?? place?.node;
 }
 
-/** Where the successor must not go, or why it has nowhere to go. */
+/** The nodes and zones that the new pod must avoid, or why there is no place for it. */
 // oxlint-disable-next-line complexity
 export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
   const { view, operator } = facts;
@@ -70,8 +70,9 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * An autoscaler adds no node for a pod that its claim ties to the old one, so the claim has to go first. Without a sign of an
- * autoscaler, a disk that may return is worth more. Who accepts a shared node wants one of those that exist.
+ * Whether the claim may be deleted before a fitting node exists. An autoscaler adds no node for a pod whose claim ties
+ * it to the old one. Without a sign of an autoscaler, a disk that may return is worth more. And a person who accepts a
+ * shared node wants an existing one.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -90,7 +91,10 @@ function namesItsNode({ spec }: Pod): boolean {
   return isNamed === true || (spec.nodeName ?? spec.nodeSelector?.[HOSTNAME]) !== undefined;
 }
 
-/** Karpenter ignores a pod that names nodes. A spread constraint names none, but sees only the safekeepers that have pods. */
+/**
+ * Uses a spread constraint instead of node names where the effect is the same, because Karpenter ignores a pod that
+ * names nodes. The constraint only sees safekeepers that have pods.
+ */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const { view, id, nodes } = facts;
   const taken = view.pods.filter((pod) => idOf(view, pod) !== id).map(({ spec }) => spec.nodeName);
@@ -113,7 +117,10 @@ function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
     );
 }
 
-/** Only the claim with the safekeeper's data is replaced: nothing would refill another one. */
+/**
+ * Why another claim ties the pod to its node. Only the claim with the safekeeper's data is replaced, because nothing
+ * would refill any other.
+ */
 function whyTied(facts: DiskFacts): string | undefined {
   for (const claim of facts.otherClaims) {
     const node = nodeOfVolume(volumeOf(facts, claim), facts.nodes);
@@ -127,7 +134,10 @@ function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | u
   return volumes.find(({ metadata }) => metadata.name === spec.volumeName);
 }
 
-/** Its own node and zone are left out: there nothing gets worse, and a pod that keeps the old claim has to get there. */
+/**
+ * The nodes and zones that other safekeepers occupy. The safekeeper's own node and zone are left out: nothing gets
+ * worse there, and a pod that keeps the old claim has to run there.
+ */
 function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;
   const home = homeOf(facts);
@@ -154,7 +164,7 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   };
 }
 
-/** Also of spares, which get timelines later, and of pods without a known id. */
+/** The nodes of all other safekeepers. That includes spares, which get timelines later, and pods without a known id. */
 function nodesOfOthers({ view, id }: DiskFacts): string[] {
   const staying = (view.status.safekeepers ?? []).flatMap((each) => (isReplaced(view, each.id) ? [] : each.id));
   return [
@@ -163,7 +173,10 @@ function nodesOfOthers({ view, id }: DiskFacts): string[] {
   ];
 }
 
-/** Under `OrderedReady` a safekeeper may have had no pod since the operator's installation. Its volume still shows its node. */
+/**
+ * The nodes of safekeepers that have a volume but no pod. Under `OrderedReady`, one may have had no pod since the
+ * operator was installed.
+ */
 function nodesOfIdleSiblings({ view, volumes, nodes }: DiskFacts, { metadata }: Claim): string[] {
   const stemOf = (name: string) => name.replace(/-\d+$/, '');
   return volumes.flatMap((volume) => {
@@ -179,13 +192,13 @@ function classOf({ classes }: DiskFacts, { spec }: Claim) {
   return classes.find(({ metadata }) => metadata.name === spec.storageClassName);
 }
 
-/** Then the volume chooses the node, and not the pod. */
+/** Whether a new local volume would be bound before the pod is scheduled. The volume then decides the node. */
 function bindsAtOnce(facts: DiskFacts, claim: Claim): boolean {
   const isLocal = nodeOfVolume(facts.volume, facts.nodes) !== undefined;
   return isLocal && classOf(facts, claim)?.volumeBindingMode !== 'WaitForFirstConsumer';
 }
 
-/** Whether a provisioner has enough free space is not known. */
+/** Whether the node can get a volume for the claim. A provisioner is assumed to have enough free space. */
 function hasVolume(facts: DiskFacts, claim: Claim, node: Node): boolean {
   const { provisioner = NO_PROVISIONER, allowedTopologies = [] } = classOf(facts, claim) ?? {};
   const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) => ({

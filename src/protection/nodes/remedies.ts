@@ -17,7 +17,7 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // What a person should do about an outage. `repair --new-disk` is advised only where its own plan would not refuse.
 
-/** The parts that the operator may not read are undefined, as the surroundings are without `replaceVolumesAfter`. */
+/** Parts that the operator may not read are undefined. Without `replaceVolumesAfter` that includes the surroundings. */
 export interface OutageFacts {
   readonly outage: Outage;
   readonly disk: Pick<DiskFacts, 'claim' | 'volume'> | undefined;
@@ -29,13 +29,17 @@ type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecke
 /** A pod is scheduled within this time, and a compute finds a safekeeper that is back. */
 const SETTLING_MS = 60_000;
 
-/** Disks are given up one at a time, because each that returns may end the loss. */
+/**
+ * Adds a remedy to each outage. Only one disk at a time is offered for giving up, because any that returns may end the
+ * loss.
+ */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, mayGiveUp) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // An `OrderedReady` StatefulSet would create no successor behind an earlier pod that is down.
+  // Choose a pod that would be created again: an `OrderedReady` StatefulSet does not do that while an earlier pod is
+  // down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -73,7 +77,7 @@ function judgeCommand(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): V
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
-  // An interrupted command has left it without a claim.
+  // The command can go on if an interrupted run has left the safekeeper without a claim.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
   const doubt = doubtAboutSuccessor(view);
@@ -85,16 +89,16 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
   return step.kind === 'Refuse' ? step.why : undefined;
 }
 
-/** Whether nothing short of a dead node's return would make a disk dispensable. */
+/** Whether no disk can become dispensable unless a dead node returns. */
 function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
-    // Its successor may yet start, and end the deadlock.
+    // After a recent decision the new pod may still start, and end the deadlock.
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    // Its `restore` waits for the dead peer.
+    // A pod that stays in `restore` is waiting for the dead peer.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;
   };
@@ -113,14 +117,20 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   );
 }
 
-/** A new volume waits for the repair of all other safekeepers, and that for the earlier pods of an `OrderedReady` StatefulSet. */
+/**
+ * Detects a deadlock: a new volume waits for the repairs of all other safekeepers, and one of those waits for an
+ * earlier pod of an `OrderedReady` StatefulSet.
+ */
 function isRepairOutOfOrder(view: Evidence): boolean {
   return view.identities
     .flatMap(({ id, badReplicas }) => (badReplicas === undefined ? [] : podsOf(view, id)))
     .some((pod) => isReady(pod) && whyOutOfOrder(view, pod) !== undefined);
 }
 
-/** A new volume waits until they are lifted, by a restart that waits for all other safekeepers. */
+/**
+ * Detects a deadlock: a new volume waits until seals are lifted, and the restart that lifts them waits for all other
+ * safekeepers.
+ */
 function hasSeals(view: Evidence): boolean {
   return view.pods.some(
     (pod) => isReady(pod) && restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0,
@@ -136,7 +146,10 @@ function isLasting(view: Evidence, outage: Outage): boolean {
   );
 }
 
-/** Force removes no finalizer. The claim's own one goes with the pod. */
+/**
+ * The finalizer that holds up the deletion of pod or claim; a forced deletion removes none. The claim's
+ * `pvc-protection` is ignored, because it ends with the pod.
+ */
 function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | undefined {
   const forced = podsOf(view, outage.safekeeper).filter(({ metadata }) => metadata.deletionGracePeriodSeconds === 0);
   for (const { metadata } of [...forced, disk?.claim ?? []].flat()) {
@@ -154,12 +167,18 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
   return (disk.claim.spec.volumeName ?? '') === '' || (decidedAt >= since && claimUid !== disk.claim.metadata.uid);
 }
 
-/** Without the permission to read Nodes, only the scheduler tells a dead node from a restart. */
+/**
+ * Whether an outage in state `Unknown` is probably just a restart. Without the permission to read Nodes, only the
+ * scheduler's message shows a dead node.
+ */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);
 }
 
-/** A network volume stays attached to a node that is only NotReady. */
+/**
+ * Whether the pod could move with its volume. A network volume stays attached to a NotReady node until that is tainted
+ * as out of service.
+ */
 function canMove({ outage, disk, surroundings }: OutageFacts): boolean {
   const isRemote =
     disk?.volume?.spec?.csi !== undefined && nodeOfVolume(disk.volume, surroundings?.nodes ?? []) === undefined;

@@ -8,15 +8,15 @@ import type { ScannedCluster } from '../scanned-cluster.ts';
 /** `Unclear`: a peer could not be asked. */
 export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: 'Alive'; readonly sign: string };
 
-/** Timelines that one probe reads. The probes take turns through all of them. */
+/** How many timelines one probe reads. Successive probes cycle through all of them. */
 export const SAMPLE_SIZE = 16;
-/** Between the two reads of a timeline. */
+/** Time between the two reads of a timeline. */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Looks for a sign that a safekeeper still runs. The operator may be the one who is cut off, so it also asks the peers: they
- * hear of it through the storage broker, and peer_horizon_lsn advances only when every member acknowledges WAL.
+ * Looks for a sign that a safekeeper still runs. The operator itself may be cut off from it, so it also asks the peers:
+ * they hear of it through the storage broker, and peer_horizon_lsn advances only when every member acknowledges WAL.
  */
 export async function listenFor(
   { id, url, turn }: { readonly id: number; readonly url: string | undefined; readonly turn: number },
@@ -45,7 +45,7 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // The end of a probe by `restore` raises the horizon, too.
+  // Ignore a horizon that `restore` had lowered as a probe, because it rises again without any acknowledgement.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,
@@ -57,7 +57,10 @@ export async function listenFor(
   return { kind: [...before, ...after].includes(undefined) ? 'Unclear' : 'Silent' };
 }
 
-/** Whatever responds may be that safekeeper, unless it names another id. A certificate for a name fails at an IP address. */
+/**
+ * A sign of life at the old address. Any response counts unless it names another id, even a certificate error: a
+ * certificate for a host name fails at an IP address.
+ */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);
   try {

@@ -6,7 +6,7 @@ import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
-/** The command goes by the cluster's findings. */
+/** Why the new pod might not be refilled, as the command judges it: by the cluster's findings. */
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
@@ -14,7 +14,10 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
   return doubt?.message.concat(' ', doubt.fix);
 }
 
-/** The operator itself needs a dry run. Between two pods of a StatefulSet that of any workload has to do. */
+/**
+ * Why the new pod might not be refilled, as the operator judges it: it needs a successful dry run. While the safekeeper
+ * has no pod, that of any workload counts.
+ */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;
   const reason = doubtAboutSuccessor(evidence)?.reason ?? status.protection?.withheld?.reason;

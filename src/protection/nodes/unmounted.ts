@@ -1,8 +1,9 @@
 import { isReady, isTerminating, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 
-// A pod's status does not say that a mount has failed. But the kubelet tries no container before it has all volumes.
+// A pod's status does not say that a mount has failed. It is inferred here, because the kubelet starts no container
+// before it has mounted all volumes.
 
-/** A kubelet gives up its first attempt after this time. */
+/** A kubelet gives up its first attempt to mount after this time. */
 export const MOUNT_TIMEOUT_MS = 2 * 60_000;
 
 const BEFORE_ANY_ATTEMPT: ReadonlySet<string | undefined> = new Set([

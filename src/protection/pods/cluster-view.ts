@@ -23,7 +23,7 @@ export interface ClusterView {
   readonly orderedDisk?: OrderedDisk | undefined;
 }
 
-/** The id with which the pod has responded, or will. Each roster asks for all pods. */
+/** The id with which the pod has responded, or will. It is cached, because each roster needs it for all pods. */
 export const idOf = remembered(
   (view: ClusterView, pod: Pod) => entryOf(view, pod)?.id ?? identify(pod, view.identities),
 );
@@ -60,7 +60,7 @@ export function neededIds(view: ClusterView): number[] {
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
 
-/** Whether the pod is there to stay, and what the status says of its safekeeper was read from its present process. */
+/** Whether the pod is not terminating or unready, and its current process has responded to the last scan. */
 export function isServing(view: ClusterView, pod: Pod): boolean {
   const entry = entryOf(view, pod);
   return (
@@ -73,7 +73,7 @@ export function isVerified(view: ClusterView, pod: Pod): boolean {
   return isServing(view, pod) && entryOf(view, pod)?.verified === true;
 }
 
-/** Whether its label says that the present process has been verified. */
+/** Whether the pod's label says that its current process has been verified. */
 export function wasVerified(view: ClusterView, pod: Pod): boolean {
   const restarts = Number(pod.metadata.annotations?.[podMarks.verifiedAfter] ?? 0);
   return isLabelled(view, pod, 'verified') && restarts === restartsOf(pod);
@@ -83,7 +83,7 @@ export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | '
   return pod.metadata.labels?.[podMarks[mark]] === name;
 }
 
-/** The pod that has come after this one of the safekeeper, if any. */
+/** The safekeeper's pod that has replaced the one with this UID, if any. */
 export function podAfter(view: ClusterView, id: number | undefined, uid: string | undefined): Pod | undefined {
   return view.pods.find(
     (pod) => id !== undefined && idOf(view, pod) === id && pod.metadata.uid !== uid && !isTerminating(pod),

@@ -12,7 +12,10 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, flagValue, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
-/** Adds what running safekeepers show. One is forgotten only when it has no pod, and no timeline lacks a replica. */
+/**
+ * Updates the identities from the running safekeepers. One is forgotten only when it has no pod, and no timeline lacks
+ * a replica.
+ */
 export function learnIdentities(
   before: readonly Identity[],
   { safekeepers = [], conditions }: SafekeeperClusterStatus,
@@ -51,7 +54,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Safekeepers that always shared a Deployment or a claim must stay ambiguous.
+    // Only a slot or claim that a running safekeeper has newly taken counts. Safekeepers that always shared one must
+    // stay ambiguous.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -65,13 +69,19 @@ export function learnIdentities(
     .sort((a, b) => a.id - b.id);
 }
 
-/** The pod's successor will lack the annotation. What its disk had is unknown, so it counts as needed. */
+/**
+ * Stores an id that a person has annotated, because the next pod will lack the annotation. The disk's content is
+ * unknown, so it counts as having had timelines.
+ */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;
   return isStated ? { ...identity, ...describe(pod, undefined), hadTimelines: true } : identity;
 }
 
-/** A safekeeper that is away keeps what it was told. Its next pod must not repeat a decision for a later loss. */
+/**
+ * Removes decisions that are no longer in force. Otherwise the next pod of a safekeeper that was away would apply them
+ * to a later loss.
+ */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
   isInForce: (timeline: string, decision: string) => boolean,
@@ -82,7 +92,7 @@ export function withoutSpentDecisions(
   });
 }
 
-/** Those whose repair a person has asked for come first. */
+/** The replicas to repair, with those that a person has requested first. */
 function withRequested(badReplicas: readonly string[], pod: Pod | undefined): string[] | undefined {
   const requested = pod?.metadata.annotations?.[podMarks.repair]?.split(',') ?? [];
   const all = new Set([...requested.filter((name) => new RegExp(TIMELINE_FORM.pattern).test(name)), ...badReplicas]);
@@ -96,7 +106,10 @@ function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, '
   return { slot: slotOf(pod), claim, dataDirectory, user: container?.user?.linux?.uid };
 }
 
-/** A name of another namespace would lead the pods of a restored backup to the original safekeepers. */
+/**
+ * A DNS name of the safekeeper that outlives its pod. It must be of the pod's own namespace, or the pods of a restored
+ * backup would reach the original safekeepers.
+ */
 function stableHostOf(pod: Pod, template: string | undefined): string | undefined {
   const { name, namespace = '' } = pod.metadata;
   const { hostname, subdomain } = pod.spec;

@@ -20,13 +20,13 @@ export interface LayoutProblem {
   readonly message: string;
 }
 
-/** The program with a flag behind it. */
+/** Matches the program's name when a flag follows it. */
 const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 
-/** A shell's comment, or in the group what can hide a `#`. */
+/** Matches a shell comment. The group matches escapes and quoted strings, in which a `#` starts none. */
 const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
 
-// Every rule asks again, and nothing changes a pod or its parts.
+// These are cached, because every rule asks again, and pod objects never change.
 const commands = remembered(({ command = [], args = [] }: Container) =>
   [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' '),
 );
@@ -35,7 +35,7 @@ const layouts = remembered(findLayout);
 const declaredIds = remembered(findDeclaredId);
 const reports = remembered((pod: Pod) => parseRestoreReport(restoreState(pod)?.terminated?.message ?? ''));
 
-/** Without the comments of a script. */
+/** The container's command line, without the comments of a script. */
 export function commandOf(container: Container): string {
   return commands(container, undefined);
 }

@@ -19,10 +19,10 @@ const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 /** Kubernetes' own keys, and those of drivers such as topology.topolvm.io/node and openebs.io/nodename. */
 const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
 
-/** The kubelet of a cordoned node still reports. */
+/** `Cordoned` is a node that is still up: its kubelet reports. */
 export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
 
-/** `sinceMs` is wall time, and NaN where Kubernetes does not record it. */
+/** `sinceMs` is wall time, and NaN where Kubernetes does not store it. */
 export function stateOf(node: Node | undefined): { readonly state: NodeState; readonly sinceMs: number } {
   if (node === undefined) return { state: 'Deleted', sinceMs: Number.NaN };
   const taint = node.spec?.taints?.find(({ key }) => key === OUT_OF_SERVICE);
@@ -41,7 +41,10 @@ export function zoneOf(node: Node | undefined): string | undefined {
   return node?.metadata.labels?.[ZONE];
 }
 
-/** The only node that can mount the volume; undefined for one that moves with its pod, if only within a zone. */
+/**
+ * The only node that can mount the volume. Undefined for a volume that can move with its pod, even if only within a
+ * zone.
+ */
 export function nodeOfVolume(volume: PersistentVolume | undefined, nodes: readonly Node[]): string | undefined {
   const [term, other] = volume?.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const { key = '', values: [value] = [] } =

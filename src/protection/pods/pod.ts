@@ -35,25 +35,25 @@ export function workloadOf({ metadata }: Pod): { readonly kind: string; readonly
   return { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) };
 }
 
-/** Whether a controller creates it again, from a template that can be read. */
+/** Whether a controller creates the pod again, from a template that can be read. */
 export function hasTemplate(pod: Pod): boolean {
   return ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '');
 }
 
-/** Whether it waits for the node that has its volume. */
+/** Whether the pod cannot be scheduled because it waits for the node that has its volume. */
 export function isPinned({ status }: Pod): boolean {
   return (status?.conditions ?? []).some(
     ({ type, message = '' }) => type === 'PodScheduled' && /volume.* node affinity/i.test(message),
   );
 }
 
-/** What a pod has in common with its successor. */
+/** The name that a pod shares with the one that replaces it: its own, or that of its Deployment. */
 export function slotOf(pod: Pod): string {
   const workload = workloadOf(pod);
   return workload?.kind === 'Deployment' ? `deployment/${workload.name}` : `pod/${pod.metadata.name}`;
 }
 
-/** Of a StatefulSet's pod. */
+/** The ordinal of a StatefulSet's pod. */
 export function ordinalOf({ metadata }: Pod): number {
   return Number(metadata.name.split('-').at(-1));
 }

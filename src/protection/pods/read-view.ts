@@ -9,7 +9,7 @@ import { formatSelector } from '../../api/pod-selection.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasEnded, type Pod, PODS } from './pod.ts';
 
-/** The cluster with its current pods, which one that lists its safekeepers does not have. */
+/** The cluster with its current pods. A cluster that lists its safekeepers by URL has none. */
 export async function readView(
   client: PodLister,
   { metadata: { name, namespace, uid, annotations: marks }, status = {} }: SafekeeperCluster,

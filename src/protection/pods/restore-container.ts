@@ -12,15 +12,16 @@ import { storageAccessOf } from './storage-access.ts';
 export interface Injection {
   readonly container: Container;
   readonly volume: Volume;
-  /** Those that the pod does not have yet. */
+  /** The pull secrets that the pod does not have yet. */
   readonly imagePullSecrets: ReadonlyArray<{ readonly name: string }>;
 }
 
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * Optional, because a small cluster has only the first, and no pod may wait for the operator. They come first in the volume: of two
- * sources with the same key the later one wins, and whoever writes a ConfigMap must not replace the roster.
+ * The ledger's ConfigMaps. They are optional, because a small cluster has only the first, and no pod may wait for the
+ * operator. They come first in the volume: of two sources with the same key the later one wins, and whoever can write a
+ * ConfigMap must not be able to replace the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -63,7 +64,8 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true },
       ...(storage?.mounts.filter(({ mountPath }) => mountPath !== mount.mountPath) ?? []),
     ],
-    // Those of the safekeeper pass the same quotas and policies, and reserve nothing more.
+    // The safekeeper's own resources pass the same quotas and policies, and reserve nothing extra for an init
+    // container.
     resources: main.resources ?? {},
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
@@ -85,7 +87,7 @@ function flagsOf({ source, recovery, storageController }: ClusterSpec): string[]
   }).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag}=${value}`));
 }
 
-/** Optional sources, because a missing Secret must not keep a pod with a whole disk from starting. */
+/** The sources are optional, because a missing Secret must not keep a pod with an intact disk from starting. */
 function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) {
   const client = tls?.clientCertSecretRef;
   const references = [
@@ -103,8 +105,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * The safekeeper must be able to write the restored files. Where the pod leaves the user to the image, and neither the
- * kubelet nor the spec names it, the container starts as root if it may, and takes the user from the volume.
+ * Chooses the user of `restore`, so that the safekeeper can write the restored files. If the pod leaves the user to the
+ * image, and neither the kubelet nor the spec names it, the container starts as root where it may, and takes the user
+ * from the volume.
  */
 function securityContextOf(
   { spec }: Pod,

@@ -21,14 +21,15 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // With fewer holders the operator may have come after a loss.
+  // With fewer than three safekeepers that had timelines, the operator may have been installed after a loss.
   const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
   const known = identities.flatMap(({ id, slot, host, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
-    // The previous pod of this safekeeper is listed, because it must have ended.
+    // The safekeeper is not its own peer. But its previous pod is listed while it exists, because `restore` must check
+    // that it has ended.
     if (id === ownId && other === undefined) return [];
     return [
       {
@@ -70,8 +71,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * For the pod that takes this one's place while no operator runs. It has only what stays true until then: its peers by name, and no
- * timelines, which `restore` reads from the ledger.
+ * The roster for a pod that replaces this one while no operator runs. It has only what stays true until then: peers by
+ * DNS name, and no timelines, which `restore` reads from the ledger.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {
@@ -85,8 +86,8 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Leaves out timelines until Kubernetes accepts the pod. The ledger has their records, and a later restart repairs them. A decision
- * goes last, and together with its record.
+ * Leaves out timelines until the roster fits into the pod's annotations. The ledger has their baselines, and a later
+ * restart repairs them. A timeline with a person's decision is left out last, together with that decision.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);
@@ -114,10 +115,10 @@ function fitInto({ metadata }: Pod, roster: Roster): Roster {
   return fitted;
 }
 
-/** Where other pods reach it. */
+/** The address at which other pods reach this one. */
 export function addressOf(pod: Pod | undefined, namespace: string, discovery: PodDiscovery): RosterPeer {
   if (pod === undefined) return {};
-  // Only certificates need names.
+  // Use the IP address for HTTP. Only certificates need host names.
   if (discovery.scheme === 'HTTP') return { url: urlOf(pod, namespace, { ...discovery, host: undefined }) };
   return { url: urlOf(pod, namespace, discovery), ip: pod.status?.podIP };
 }

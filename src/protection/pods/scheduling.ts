@@ -15,7 +15,10 @@ export interface Neighbourhood {
   readonly pods: readonly Pod[];
 }
 
-/** Why the scheduler would not put the pod on the node, to follow "the node"; undefined when nothing is known against it. */
+/**
+ * Why the scheduler would not put the pod on the node; the text completes "the node …". Undefined if nothing is known
+ * against it.
+ */
 export function whyNotOn(pod: Pod, node: Node, around: Neighbourhood): string | undefined {
   const { state } = stateOf(node);
   if (state !== 'Ready') return `is ${state === 'Cordoned' ? 'cordoned' : 'not ready'}`;
@@ -82,7 +85,10 @@ function isRepelled(pod: Pod, node: Node, around: Neighbourhood): boolean {
   );
 }
 
-/** A node that is down still counts as a place, so it can hold the others at their limit. */
+/**
+ * Whether a spread constraint forbids the node. A node that is down still counts as a domain, so it can keep the others
+ * at their limit.
+ */
 function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
   return (pod.spec.topologySpreadConstraints ?? []).some((constraint) => {
     const { topologyKey, labelSelector, maxSkew, whenUnsatisfiable, nodeAffinityPolicy, minDomains = 1 } = constraint;
@@ -110,7 +116,7 @@ function lackingResource(pod: Pod, node: Node, pods: readonly Pod[]): string | u
   );
 }
 
-/** `resource` as a quota names it. A container's limit is its request, too, unless it names one. */
+/** How much of `resource`, named as in a quota, the pod uses. A container without a request uses its limit. */
 export function usageOf({ spec }: Pod, resource: string): number {
   if (resource === 'pods' || resource === 'count/pods') return 1;
   const kind = resource.startsWith('limits.') ? 'limits' : 'requests';
@@ -122,7 +128,7 @@ export function usageOf({ spec }: Pod, resource: string): number {
   return Math.max(sum, ...initContainers.map(amount)) + amountOf(overhead?.[name] ?? '0');
 }
 
-/** Of a Kubernetes quantity; NaN for an empty one. */
+/** The number in a Kubernetes quantity; NaN for an empty one. */
 export function amountOf(quantity: string): number {
   const power = quantity.endsWith('m')
     ? -1

@@ -6,14 +6,21 @@ import { findRestore } from './layout.ts';
 import { HOSTNAME, ZONE } from './nodes.ts';
 import type { Pod } from './pod.ts';
 
-// The first node of a pod with a new local volume is its last. A preferred anti-affinity would let it join another safekeeper.
+// Keeps a pod with a new local volume away from other safekeepers, because it can never leave its first node. A
+// preferred anti-affinity would not guarantee that.
 
-/** `repair` does not wait for the successor, so its decision ends by itself, unless that pod still has no node. */
+/**
+ * A decision by `repair` expires after this time, because the command does not wait for the new pod. It lasts longer
+ * while that pod has no node.
+ */
 const ORDER_LIFETIME_MS = 10 * 60_000;
-/** With fewer nodes than `minDomains` the skew counts from zero, so a node takes one pod. An anti-affinity would also repel the others. */
+/**
+ * Allows one pod on each node: with fewer nodes than `minDomains`, the skew counts from zero. An anti-affinity would
+ * also restrict the other pods.
+ */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
-/** The decisions of the operator and of a person that still have steps left, or may. */
+/** The decisions for new disks, by the operator or a person, that may still have steps left. */
 export function disksUnderWay(view: ClusterView, nowMs: number): NewDisk[] {
   const own = view.status.internal?.newDisk;
   const isOverruled = ordersIn(view.orderedDisk).some(
@@ -44,14 +51,17 @@ export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
   return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered && isSpread;
 }
 
-/** The claims on which a pod that misses the webhook now would start empty. */
+/** The claims on which a pod would start empty if it were created without the webhook now. */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>
     view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk) && pod.spec.nodeName !== undefined);
   return disksUnderWay(view, nowMs).flatMap((disk) => (isSettled(disk) ? [] : disk.claim));
 }
 
-/** The decisions by which the pod may get an empty volume. A peer that had no pod then has shown its node since. */
+/**
+ * The decisions by which the pod may get an empty volume. The nodes of peers whose pods were created since are avoided
+ * too.
+ */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {
     const later = view.pods.filter(
@@ -71,7 +81,7 @@ export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] 
 /** JSON Patch for a pod that is being created. */
 export function steeringPatch(pod: Pod, disks: readonly NewDisk[], labelSelector: LabelSelector): object[] {
   const next = disks.reduce(steered, pod);
-  // A pod may have only one such constraint.
+  // Replace an existing constraint over nodes, because a pod may have only one.
   const kept = pod.spec.topologySpreadConstraints?.filter((each) => !spreadsOverNodes(each)) ?? [];
   const constraints = [...kept, { ...ONE_A_NODE, labelSelector }];
   return [
@@ -86,7 +96,10 @@ function spreadsOverNodes(constraint: Pick<typeof ONE_A_NODE, 'topologyKey' | 'w
   return constraint.topologyKey === HOSTNAME && constraint.whenUnsatisfiable === ONE_A_NODE.whenUnsatisfiable;
 }
 
-/** Terms are alternatives, so each gets all requirements. One for a field takes a single value. */
+/**
+ * Adds the avoided nodes and zones to the pod's affinity. Terms are alternatives, so each gets all requirements. A
+ * requirement on a field takes only one value.
+ */
 function steered(pod: Pod, disk: NewDisk): Pod {
   const [avoidNodes, avoidZones] = [disk.isSpread === true ? [] : disk.avoidNodes, disk.avoidZones];
   if (avoidNodes.length + avoidZones.length === 0) return pod;

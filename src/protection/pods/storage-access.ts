@@ -21,9 +21,9 @@ type Variable = NonNullable<Container['env']>[number];
 
 const FLAG = '--remote-storage';
 const MENTION = /--remote-storage(?![\w-])/g;
-/** In a script: a table, or a variable that has one. */
+/** Matches the flag's value in a script: a TOML table, or a variable that holds one. */
 const IN_SCRIPT = /^--remote-storage(?:=|[\s\\]+)(["']?)(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
-/** What a script sets, no other container gets. */
+/** Matches credentials that a script sets itself, which no other container can get. */
 const OWN_CREDENTIALS = /\bAWS_\w*(ACCESS_KEY|PROFILE|ENDPOINT|ROLE|_FILE)\w*=/;
 const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
@@ -38,7 +38,7 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
     const mounts = mountsOf(safekeeper, [directory]);
     return mounts.length === 0 ? undefined : { env: [own], mounts };
   }
-  // A bucket with neither is one of Google Cloud Storage.
+  // A bucket without region and endpoint is one of Google Cloud Storage, which is not supported here.
   if (!/\bbucket_name\s*=/.test(table) || !/\b(bucket_region|endpoint)\s*=/.test(table)) return undefined;
   const variables = variablesFor(safekeeper, table);
   const isUnset = ([, name]: RegExpExecArray) =>
@@ -72,7 +72,8 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // Where the spec shows no table, a person has set the variable. Among several, release 0.2.0 took the first.
+  // If the spec shows no table, a person has set the variable, and it counts. But of several tables, release 0.2.0 took
+  // the first, which may be wrong.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
@@ -87,7 +88,9 @@ export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }:
   };
 }
 
-/** Which branch of a script runs is unknown, so all have to agree. */
+/**
+ * The value of `--remote-storage`. If a script has several, they must agree, because it is unknown which branch runs.
+ */
 function tableOf(container: Container): string | undefined {
   const tables = tablesOf(container);
   return tables.length === 1 ? tables[0] : undefined;
@@ -106,7 +109,7 @@ function tablesOf(container: Container): Array<string | undefined> {
   return [...new Set(written.map((each) => withConstants(container, each)))];
 }
 
-/** Other variables stay as `$(NAME)`. */
+/** Substitutes the variables that have a constant value. Others stay as `$(NAME)`. */
 function withConstants(container: Container, written: string | undefined): string | undefined {
   if (written === undefined || written.length > TABLE_LENGTH_MAX) return undefined;
   const table = written.replaceAll(REFERENCE, (reference, name: string) => {
@@ -129,7 +132,7 @@ function tableInScript(container: Container, fromFlag: string): string | undefin
   return table === undefined || /[$`]|"'|'"/.test(table.replaceAll(REFERENCE, '')) ? undefined : table;
 }
 
-/** Those of AWS, and all that they or the table refer to. A variable can only refer to earlier ones. */
+/** The AWS variables, and all that they or the table refer to. A variable can only refer to earlier ones. */
 function variablesFor({ env = [] }: Container, table: string): Variable[] {
   const referredBy = (text: string) => [...text.matchAll(REFERENCE)].map(([, name]) => name);
   const needed = new Set(referredBy(table));
@@ -154,13 +157,18 @@ function withPrefix(text: string): string {
   return text.replaceAll(REFERENCE, `$$(${INHERITED_PREFIX}$1)`);
 }
 
-/** A missing Secret is the safekeeper's problem, and must not look like one of `restore`. */
+/**
+ * Makes a reference optional. A missing Secret is the safekeeper's problem, and must not look like one of `restore`.
+ */
 function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<keyof Source>): Source {
   const given = keys.filter((key) => source[key] !== undefined);
   return { ...source, ...Object.fromEntries(given.map((key) => [key, { ...source[key], optional: true }])) };
 }
 
-/** Read-only. A `subPathExpr` would need its variables under their own names. */
+/**
+ * Read-only copies of the mounts with these paths. Those with `subPathExpr` are left out, because they would need their
+ * variables under the original names.
+ */
 function mountsOf(container: Container, paths: readonly string[]): VolumeMount[] {
   return [...new Set(paths.flatMap((path) => mountOf(container, path) ?? []))]
     .filter(({ subPathExpr }) => subPathExpr === undefined)

@@ -8,13 +8,16 @@ const CONTROLLER_LABEL =
   /^(statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index|controller-revision-hash|pod-template-hash)$/;
 const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
 
-/** The pod that would be sent to the API server in this one's place. Without a workload it is taken to be the same again. */
+/**
+ * The pod that would be sent to the API server to replace this one. Without a workload it is assumed to have the same
+ * spec.
+ */
 export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
   const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;
   const common = {
     name,
     namespace,
-    // To block an owner's deletion takes a permission for that owner.
+    // Clear `blockOwnerDeletion`, which needs a permission for that owner.
     ownerReferences: ownerReferences.map((owner) => ({ ...owner, blockOwnerDeletion: false })),
   };
   if (workload === undefined) {

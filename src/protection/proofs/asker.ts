@@ -3,7 +3,7 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { getIfPossible } from '../api-calls.ts';
 import type { Admission } from './dry-run.ts';
 
-// A dry run is sent by the operator, and a real pod by its controller. A policy may tell them apart.
+// A dry run is sent by the operator, but a real pod by its controller. An admission policy may treat them differently.
 
 export const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
   group: 'admissionregistration.k8s.io',

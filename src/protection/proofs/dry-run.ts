@@ -7,13 +7,16 @@ import { type Pod, PODS } from '../pods/pod.ts';
 import { BY_POLICY, type DryRunOrder, ECHO } from '../webhook/admit.ts';
 import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 
-/** What the API server would make of a pod. */
+/** What the API server would do with a pod. */
 export type Admission =
-  /** `pod` is undefined when only a quota refuses it, which the pod that it replaces uses up. */
+  /** `pod` is undefined if the dry run was refused only by a quota that the replaced pod will free. */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /** The webhook was not called, or did not respond. `byPolicy`: the admission policy has added the container. */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
-  /** `RestoreRefused`: it is admitted without the container. `NotAllowed`: the refusal may depend on who asks. */
+  /**
+   * `RestoreRefused`: the pod is admitted only without the container. `NotAllowed`: the refusal may depend on who
+   * creates it.
+   */
   | {
       readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';
       readonly message: string;
@@ -26,14 +29,14 @@ type Client = Pick<KubeClient, 'create' | 'list'>;
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
 
-/** The pod's own name is taken. */
+/** A dry run needs another name, because the pod's own is taken. */
 export function dryRunName(pod: string): string {
   return pod.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX;
 }
 
 /**
- * Sends the pod through all admission policies and webhooks, and stores nothing. It may take the place of any of `replaced`.
- * Throws only the signal's reason.
+ * Sends the pod through all admission policies and webhooks, and stores nothing. For quotas it counts as replacing any
+ * one of `replaced`. Throws only the signal's reason.
  */
 export async function dryRun(
   client: Client,
@@ -81,7 +84,7 @@ async function askOtherQuotas(
   }
 }
 
-/** For a pod that the webhook has to give its `restore`. */
+/** The dry run for a pod that gets its `restore` from the webhook. */
 export async function dryRunInjection(
   client: Client,
   pod: Pod,
@@ -93,7 +96,7 @@ export async function dryRunInjection(
     const control = await dryRun(client, pod, signal, replaced, 'Skip');
     if (control.kind === 'PodRefused') return { ...control, missesWebhook: !(await isEchoed(client, pod, signal)) };
     if (control.kind !== 'Admitted') return control;
-    // A webhook of others may have been down for a moment, which must cost no pod its `restore`.
+    // Try again before blaming `restore`: somebody else's webhook may have been down for a moment.
     result = await dryRun(client, pod, signal, replaced, 'Inject');
     if (result.kind === 'PodRefused') return { ...result, kind: 'RestoreRefused' };
   }
@@ -101,7 +104,8 @@ export async function dryRunInjection(
   if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
     return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
-  // Quotas come last, and their refusal does not show what was injected.
+  // A quota has refused the pod, so the response does not show what was injected. Check that the webhook is called
+  // instead.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
 }
 

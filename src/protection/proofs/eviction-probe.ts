@@ -21,7 +21,7 @@ const RETRY_MS = 2_000;
 /** A new entry of the webhook takes a moment to reach the API servers. */
 const FAILURES_MIN = 2;
 
-/** Sends dry runs of an eviction, beside the reconcile, so that a webhook that hangs delays nothing. */
+/** Sends dry runs of an eviction in the background, so that a webhook that hangs delays nothing. */
 export class EvictionProbe {
   private readonly options: EvictionProbeOptions;
   private state: EvictionWebhook = { kind: 'Untried' };
@@ -43,7 +43,7 @@ export class EvictionProbe {
   private async run({ namespace, name }: Required<ObjectName>): Promise<void> {
     const { client, clock, stop, requestReconcile } = this.options;
     this.dueMs = Infinity;
-    // Admission comes before the search for the pod, so none has to exist.
+    // The pod need not exist, because admission runs before the pod is looked up.
     const at = { namespace, name: `${name}-dry-run` };
     const annotations = { [podMarks.dryRun]: 'Echo' satisfies DryRunOrder };
     const refusal = await client.tryEviction(PODS, at, annotations, stop).then(() => '', describeError);

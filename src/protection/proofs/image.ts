@@ -8,7 +8,7 @@ import type { OperatorImage } from '../webhook/registration.ts';
 
 type Client = Pick<KubeClient, 'get'>;
 
-/** The operator's pull secrets, but for those that are known to be for other registries. */
+/** The operator's pull secrets, except those that are known to be for other registries. */
 export async function neededPullSecrets(
   client: Client,
   operator: OperatorImage,
@@ -22,7 +22,7 @@ export async function neededPullSecrets(
   return needed;
 }
 
-/** The pull secret of the operator that the pod has nothing in place of, if any. */
+/** A pull secret that the operator's image needs, and for which the pod has no equivalent; otherwise undefined. */
 export async function findMissingPullSecret(
   client: Client,
   operator: OperatorImage,
@@ -42,7 +42,7 @@ export async function findMissingPullSecret(
   return needed[0];
 }
 
-/** One that may not be read is taken to be there. */
+/** A Secret that may not be read is assumed to exist. */
 async function readSecret(client: Client, namespace: string, name: string, signal: AbortSignal) {
   try {
     return await client.get(SECRETS, { namespace, name }, signal);
@@ -53,7 +53,7 @@ async function readSecret(client: Client, namespace: string, name: string, signa
   }
 }
 
-/** Undefined when that cannot be told. */
+/** The registries in a pull secret; undefined if that cannot be determined. */
 function registriesIn(secret: Pick<Secret, 'data'> | undefined): string[] | undefined {
   const { '.dockerconfigjson': current, '.dockercfg': legacy } = secret?.data ?? {};
   try {

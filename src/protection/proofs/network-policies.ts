@@ -29,13 +29,16 @@ export const NETWORK_POLICIES: ResourceType<NetworkPolicy> = {
 export interface Party {
   readonly namespace: string;
   readonly labels: Labels;
-  /** What to assume of a rule that goes by addresses, or by labels of its namespace other than the name. */
+  /** What to assume of a rule that matches by IP addresses, or by labels of the namespace other than its name. */
   readonly inDoubt: 'Allowed' | 'Refused';
 }
 
 const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 
-/** The policies that isolate the pod, unless one of them allows the connection. `port` is one of a safekeeper like `pod`. */
+/**
+ * The policies that isolate the pod; empty if one of them allows the connection. A named port is looked up in `pod`,
+ * which stands for any safekeeper.
+ */
 export function blockingPolicies(
   policies: readonly NetworkPolicy[],
   direction: Direction,
@@ -90,7 +93,7 @@ export function blockingOperator(
   return [...new Set(pods.flatMap((pod) => blockingPolicies(policies, 'Ingress', pod, operator, port)))];
 }
 
-/** Under every name of a Helm release its pods have this label. */
+/** The operator's pods have this label whatever the Helm release is called. */
 export const OPERATOR_LABELS = { 'app.kubernetes.io/component': 'safekeeper-operator' };
 
 export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS): Party {
@@ -98,8 +101,8 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * Adds what the product needs to what `blocking` allows. It selects no other pod than that policy and goes with it, because by
- * itself it would shut the computes out.
+ * A NetworkPolicy that adds what the operator and `restore` need to what `blocking` allows. It selects only pods that
+ * `blocking` selects, and is deleted with it, because by itself it would shut the computes out.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

@@ -16,7 +16,10 @@ const CORE = { group: '', version: 'v1', namespaced: true };
 const QUOTAS: ResourceType<Quota> = { ...CORE, plural: 'resourcequotas', kind: 'ResourceQuota' };
 const LIMIT_RANGES: ResourceType<LimitRange> = { ...CORE, plural: 'limitranges', kind: 'LimitRange' };
 
-/** A refusal names only the first quota that is full. This finds any that has no room for `next` in place of each of `replaced`. */
+/**
+ * Finds any quota that `next` would exceed if it replaced one of `replaced`. This is needed because a refusal names
+ * only the first quota that is full.
+ */
 export async function findFullQuota(
   client: Pick<KubeClient, 'list'>,
   next: Pod,
@@ -30,7 +33,7 @@ export async function findFullQuota(
   return quotas.flatMap((quota) => replaced.flatMap((pod) => describeExcess(quota, sized, pod)))[0];
 }
 
-/** In the words of the API server. */
+/** Describes each exceeded limit in the words of the API server. */
 function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
   const { hard = {}, used = {} } = quota.status ?? {};
   const { priorityClassName = '' } = pod.spec;
@@ -43,7 +46,10 @@ function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
   });
 }
 
-/** Whether the pod is in the quota's scopes. The scopes for deadlines, claims and affinity to other namespaces have no safekeeper. */
+/**
+ * Whether the pod is in the quota's scopes. No safekeeper is assumed to be in those for deadlines, claims or affinity
+ * to other namespaces.
+ */
 function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));
   const isBestEffort = ['cpu', 'memory'].every((resource) => usageOf(pod, resource) === 0);
@@ -55,7 +61,7 @@ function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   });
 }
 
-/** A container's own limit is its request, too, unless it names one. */
+/** Applies the defaults of LimitRanges. A container with a limit but no request requests its limit. */
 function withDefaults(pod: Pod, ranges: readonly LimitRange[]): Pod {
   const items = ranges.flatMap(({ spec }) => spec?.limits ?? []);
   const defaults = (field: 'default' | 'defaultRequest') =>
@@ -75,7 +81,10 @@ function isWithin(total: number, limit: number): boolean {
   return Math.round(1_000 * (total - limit)) <= 0;
 }
 
-/** Whether the quota that has refused `next` beside `pod` would admit it in place of `pod`. A refusal in another form says no. */
+/**
+ * Whether the quota that has refused `next` in addition to `pod` would admit it instead of `pod`. False for any other
+ * refusal.
+ */
 export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   const [, ...lists] = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   const [requested, used, limited] = lists.map(parseAmounts);

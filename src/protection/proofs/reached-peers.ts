@@ -3,7 +3,8 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// After a power cut all pods start at once and find no peer. That disproves nothing, so the proof outlives the report that had it.
+// The proof that `restore` reaches its peers is kept in the status. After a power cut all pods start at once and find
+// no peer, which disproves nothing.
 
 type View = Pick<ClusterView, 'pods' | 'status'>;
 
@@ -19,7 +20,7 @@ export function digestOfProvenPod({ pods, status }: View): string | undefined {
   return pod === undefined ? status.internal?.provenPodDigest : digestOf(pod);
 }
 
-/** Another container, such as that of a service mesh, needs a new proof. */
+/** Identifies a pod by its containers, so that another one, such as that of a service mesh, needs a new proof. */
 function digestOf({ spec }: Pod): string {
   const containers = [...(spec.initContainers ?? []), ...spec.containers].map(({ name, image }) => [name, image]);
   return createHash('sha256').update(JSON.stringify(containers)).digest('hex').slice(0, 16);

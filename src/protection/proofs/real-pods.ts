@@ -6,7 +6,7 @@ import { findRestore } from '../pods/layout.ts';
 import { NO_POLICIES } from './asker.ts';
 import type { Rehearsal } from './rehearsals.ts';
 
-/** Since when the dry runs get their present refusal. */
+/** The current refusal of the dry runs, and since when it lasts. */
 export function followRefusal(
   before: RefusedDryRun | undefined,
   rehearsals: readonly Rehearsal[] | undefined,
@@ -21,7 +21,10 @@ export function followRefusal(
     : { message, since: formatTimestamp(nowMs) };
 }
 
-/** A real pod that was admitted after the refusal began shows that it is not meant for such pods. */
+/**
+ * Ignores a refused dry run if a real pod was admitted after the refusal began, because it then does not apply to real
+ * pods.
+ */
 export function overruleByRealPods(
   { pods }: ClusterView,
   rehearsal: Rehearsal,
@@ -39,7 +42,10 @@ export function overruleByRealPods(
   return { ...rehearsal, admission: missesWebhook ? { kind: 'NotInjected' } : { kind: 'Admitted', pod: undefined } };
 }
 
-/** Without the pod's name. A webhook that is down refuses every pod, whenever it is. */
+/**
+ * The refusal's message without the pod's name. Undefined for a webhook that is down or a full quota, which real pods
+ * meet as well.
+ */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;
   const { message } = admission;

@@ -14,7 +14,7 @@ interface Reference {
   readonly items?: ReadonlyArray<{ readonly key: string }> | undefined;
 }
 
-/** Kubernetes creates it again by itself. */
+/** This ConfigMap is never missing for long: Kubernetes creates it again. */
 const ROOT_CA = 'kube-root-ca.crt';
 
 export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod: Pod, signal: AbortSignal) {

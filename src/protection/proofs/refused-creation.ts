@@ -3,7 +3,9 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { EVENTS } from '../../kube/reporting/events.ts';
 import { isApiError } from '../../kube/api-error.ts';
 
-/** What the controller of an evicted pod said when a policy or a webhook denied it the successor. */
+/**
+ * The event of a controller that could not replace an evicted pod, because a policy or a webhook denied the new one.
+ */
 export async function readRefusedCreation(
   client: Pick<KubeClient, 'list'>,
   namespace: string,

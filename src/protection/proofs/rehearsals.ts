@@ -15,7 +15,7 @@ import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
 import { findMissingPullSecret } from './image.ts';
 import { readReferences } from './references.ts';
 
-/** The pod that a workload would get now, and what would become of it. */
+/** A dry run of the pod that a workload would create now, and its result. */
 export interface Rehearsal {
   /** `StatefulSet sk`, or `Pod sk-0` for one without a template. */
   readonly of: string;
@@ -27,7 +27,7 @@ export interface Rehearsal {
   readonly missingPullSecret?: string | undefined;
   /** A ConfigMap, Secret or key without which it would not start. */
   readonly missingReference?: string | undefined;
-  /** One that the operator may not read. */
+  /** A ConfigMap or Secret that the operator may not read. */
   readonly unreadReference?: string | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface RehearsalsOptions extends AskerOptions, WakeUps {
 }
 
 interface Entry {
-  /** All that its result depends on in our own objects. */
+  /** Everything in our own objects that the result depends on. */
   readonly input: string;
   rehearsal: Rehearsal;
   dueMs: number;
@@ -76,7 +76,7 @@ export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined 
   return pod === undefined ? undefined : podMarks.injectedBy in (pod.metadata.annotations ?? {});
 }
 
-/** For the status. What was last proven stays while there is no pod to try. */
+/** How new pods get `restore`, for the status. The last result stays while there is no pod to try. */
 export function injectionOf(
   { spec, status, rehearsals = [] }: ClusterView & { readonly rehearsals?: readonly Rehearsal[] | undefined },
   webhook: string | undefined,
@@ -89,7 +89,7 @@ export function injectionOf(
   return { by: injected.length === 0 ? 'Template' : byPolicy ? 'Policy' : 'Webhook', webhook };
 }
 
-/** For each workload, without asking the API server. */
+/** One rehearsal for each workload, without its result yet. */
 export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   const { source, protection } = view.spec;
   const pods = view.pods.filter((pod) => !isReplaced(view, idOf(view, pod)));
@@ -103,7 +103,10 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   });
 }
 
-/** The pods whose share of a quota `next` would get. While one is missing, it has to fit beside all. */
+/**
+ * The pods whose share of a quota `next` could take over. Empty while a pod is missing, because `next` must then fit in
+ * addition to all others.
+ */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
 }
@@ -112,7 +115,7 @@ function hasAllPods(view: ClusterView): boolean {
   return neededIds(view).every((id) => view.pods.some((pod) => idOf(view, pod) === id));
 }
 
-/** Without the parts of a pod in which the API server generates names and times. */
+/** The results as text for comparison, without the parts of a pod in which the API server generates names and times. */
 function resultsOf(entries: readonly Entry[]): string {
   return JSON.stringify(
     entries.map(({ rehearsal }) => [rehearsal, hasPolicyMatched(rehearsal)]),
@@ -120,7 +123,7 @@ function resultsOf(entries: readonly Entry[]): string {
   );
 }
 
-/** Tries the next pods again and again, beside the reconcile, so that a webhook that hangs delays no budget. */
+/** Repeats dry runs of the next pods in the background, so that a webhook that hangs does not delay the budget. */
 export class Rehearsals {
   private readonly options: RehearsalsOptions;
   private readonly entries = new Map<string, Entry>();
@@ -134,7 +137,8 @@ export class Rehearsals {
   /** Returns what is known now, and begins what is due. `operator` is undefined while its webhook is not registered. */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // A workload whose pod is refused has none, and its finding must not vanish with it.
+    // Keep old entries while a pod is missing: a workload whose pod is refused has none, and its finding must not
+    // vanish.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);

@@ -9,13 +9,15 @@ import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { findMissingReference } from './references.ts';
 
-/** What decides whether the successor of a pod gets a node, and starts there. What may not be read is absent. */
+/** What decides whether the replacement of a pod gets a node, and starts there. What may not be read is absent. */
 export interface Site {
-  /** Those of the cluster's pods. */
+  /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
-  /** Read only while the pod's own node takes no such pod, and if one page has them. */
+  /**
+   * All nodes. They are read only if the new pod would not fit on the current node, and only if they fit into one page.
+   */
   readonly allNodes?: readonly Node[] | undefined;
-  /** Of the successor, by name. */
+  /** The new pod's claims, by name. */
   readonly claims: ReadonlyMap<string, Claim | 'Missing'>;
   readonly volumes: readonly PersistentVolume[];
   /** The other pods of the cluster and of the node. */

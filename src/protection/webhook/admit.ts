@@ -14,11 +14,14 @@ export interface PodMutation {
   /** JSON Patch. */
   readonly patch: readonly object[];
   readonly warning?: string;
-  /** Only of a dry run that has asked for it. */
+  /** Set only for a dry run with the order `Echo`. */
   readonly refusal?: string;
 }
 
-/** What the operator asks of the webhook in its dry runs: to inject although that is withheld, not to, or to show that it was called. */
+/**
+ * What the operator asks of the webhook in a dry run. `Inject`: add `restore` even if it is withheld. `Skip`: do not
+ * add it. `Echo`: refuse, to show that the webhook was called.
+ */
 export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 
 export const ECHO = 'safekeeper-operator has received this dry run';
@@ -28,7 +31,10 @@ export const BY_POLICY = 'Policy';
 
 export const UNCHANGED: PodMutation = { patch: [] };
 
-/** A new pod may run its `restore` before the status, and then its roster, has been renewed for the loss of the old one. */
+/**
+ * Adds the newest positions from memory. A new pod may run `restore` before the status and its roster reflect the loss
+ * of the old pod.
+ */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
   const cluster = scanned?.(objectKey(view));
@@ -41,12 +47,13 @@ export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | un
   };
 }
 
-/** What happens to a pod that is being created. No pod is refused. */
+/** The changes to a pod that is being created. No real pod is refused. */
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
   const { [podMarks.roster]: _roster, ...given } = pod.metadata.annotations ?? {};
   if (given[podMarks.injectedBy] !== BY_POLICY || !isSelected(view, pod))
     return inject(view, pod, image, isDryRun, nowMs);
-  // The policy comes first, and knows less. So the webhook takes its additions out, and decides as if there were no policy.
+  // The admission policy has run first, but knows less. So the webhook removes its additions, and decides as if there
+  // were no policy.
   const annotations = { ...given, [podMarks.injectedBy]: 'Webhook' };
   const spec = withoutInjection(pod.spec);
   const undoing = [
@@ -82,7 +89,7 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
     ...steering,
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : { patch: steering };
-  // On an empty volume no safekeeper is better than one without the container.
+  // Never withhold `restore` on a new volume: there, no safekeeper at all is better than one without that container.
   const withheld = order === 'Inject' || newDisks.length > 0 ? undefined : view.status.protection?.withheld;
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {

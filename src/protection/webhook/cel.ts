@@ -2,7 +2,7 @@ import type { LabelSelector } from '../../api/pod-selection.ts';
 
 // Writes expressions in CEL about `object`, a pod that is being created.
 
-/** Stands in a value for what an expression computes. */
+/** Marks a part of a value as a CEL expression, which `literal` inserts as it is. */
 export class Computed {
   readonly expression: string;
 
@@ -11,7 +11,10 @@ export class Computed {
   }
 }
 
-/** Narrower than `findRestore`. A pod that it overlooks only waits for the webhook. */
+/**
+ * Whether the pod has `restore`. It is stricter than `findRestore`; a pod that it overlooks only has to wait for the
+ * webhook.
+ */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',
   'c',

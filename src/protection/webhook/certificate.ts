@@ -28,10 +28,10 @@ export async function ensureCertificate(
   const stored = await client.get(SECRETS, { namespace, name }, signal);
   const isEmpty = (stored.data?.['tls.crt'] ?? '') === '';
   if (!isEmpty && !needsRenewal(stored, nowMs)) return decode(stored);
-  // Large, and needed once in years.
+  // Imported on demand, because the library is large and needed once in years.
   const { selfSign } = await import('./self-sign.ts');
   const { cert, key } = await selfSign(ISSUER, `${name}.${namespace}.svc`, nowMs - DAY_MS, nowMs + LIFETIME_MS);
-  // The other replica serves the previous certificate for a moment longer.
+  // Trust the previous certificate too, because the other replica serves it for a moment longer.
   const ca = isEmpty ? cert : `${cert}\n${decode(stored).cert}`;
   const secret = {
     ...stored,

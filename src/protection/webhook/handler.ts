@@ -31,8 +31,8 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves AdmissionReviews. It reads everything from the API server, so a replica that does not lead responds alike, if with older positions. After
- * an error the cluster's failure policy decides.
+ * Serves AdmissionReviews. It reads everything from the API server, so a replica that is not the leader responds in the
+ * same way, only with older positions. After an error the cluster's failure policy decides.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -48,12 +48,12 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
   };
 }
 
-/** A parsed pod takes many times its size. The others wait with their bodies unread. */
+/** Limits memory, because a parsed pod takes many times its size. Further requests wait with their bodies unread. */
 const REVIEWS_AT_ONCE = 8;
 const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);
 const EXPECTED =
   'expected POST /inject/NAMESPACE/CLUSTER or /evict/NAMESPACE/CLUSTER with the AdmissionReview of a pod or an eviction in that namespace';
-/** A refusal has to arrive before the API server gives up, and lets the pod go. */
+/** The time limit for an eviction. A refusal has to arrive before the API server gives up and allows it. */
 const EVICTION_REVIEW_MS = 3_000;
 
 async function review(options: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
@@ -104,7 +104,7 @@ async function answerEviction(
 ): Promise<object> {
   if (typeof name !== 'string' || !isRecord(object)) throw new Failure('BadReview', EXPECTED);
   const { metadata, deleteOptions } = object;
-  // `kubectl drain --dry-run=server` says it only there.
+  // `kubectl drain --dry-run=server` marks a dry run only in the delete options.
   const dryRuns = isRecord(deleteOptions) ? deleteOptions['dryRun'] : undefined;
   const isDryRun = dryRun === true || (Array.isArray(dryRuns) && dryRuns.length > 0);
   const annotations = isRecord(metadata) ? metadata['annotations'] : undefined;

@@ -3,8 +3,9 @@ import { apiVersionOf, type OwnerReference, type ResourceType } from '../../kube
 import { getIfPossible } from '../api-calls.ts';
 import { CONFIGURATIONS, type WebhookEndpoint } from './registration.ts';
 
-// A removed operator cannot tidy up, so Kubernetes' garbage collector has to. The operator's namespace owns the webhook's
-// configuration, and that owns the admission policy and the budgets. Every way of uninstalling deletes one of the first two.
+// An uninstalled operator cannot clean up, so Kubernetes' garbage collector has to. The operator's namespace owns the
+// webhook's configuration, which owns the admission policy and the budgets. Every way of uninstalling deletes the
+// namespace or the configuration.
 
 const NAMESPACES: ResourceType = {
   group: '',
@@ -19,7 +20,10 @@ export async function readNamespaceOwner(client: Pick<KubeClient, 'get'>, name: 
   return await readOwner(client, NAMESPACES, name, signal);
 }
 
-/** Undefined without that object, or the permission that `check` grants. */
+/**
+ * The webhook's configuration as an owner. Undefined if it does not exist, or without the permission that `check`
+ * grants.
+ */
 export async function readConfigurationOwner(
   client: Pick<KubeClient, 'get'>,
   { service }: WebhookEndpoint,

@@ -14,7 +14,7 @@ export interface WebhookEndpoint {
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
   /** The operator's namespace; undefined while that is not known. */
   readonly namespaceOwner?: OwnerReference | undefined;
-  /** PEM. Throws why the webhook is not served. */
+  /** The CA bundle in PEM. Throws the reason if the webhook is not served. */
   caBundle(): string;
   /** Both are undefined while it is not served. */
   readonly operator: OperatorImage | undefined;
@@ -71,8 +71,9 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Gives a cluster entries of its own, or removes them, so that no other pod depends on the webhook. The installation owns
- * the configuration itself, and it goes with the operator's namespace: uninstalling removes all entries.
+ * Adds or removes a cluster's own entries in the webhook's configuration, so that no other pod depends on the webhook.
+ * The configuration belongs to the installation, and is deleted with the operator's namespace, so uninstalling removes
+ * all entries.
  */
 export async function register(
   client: Client,
@@ -90,7 +91,7 @@ export async function register(
   const { webhooks = [] } = configuration;
   const paths = [pathOf('inject', cluster), pathOf('evict', cluster)];
   const present = webhooks.filter(({ clientConfig }) => paths.includes(clientConfig.service?.path ?? ''));
-  // Some providers add their own namespaces to the selector.
+  // Ignore the namespace selector in the comparison, because some providers add their own namespaces to it.
   const comparable = (each: object) => ({ ...each, namespaceSelector: undefined });
   const metadata = withOwner(configuration.metadata, endpoint.namespaceOwner);
   if (metadata === configuration.metadata && semanticEqual(present.map(comparable), entries.map(comparable))) return;
@@ -98,13 +99,16 @@ export async function register(
   await client.replace(CONFIGURATIONS, { ...configuration, metadata, webhooks: changed }, signal);
 }
 
-/** An object with two owners would outlive either, so one that another program has given an owner stays as it is. */
+/** Sets the owner, unless another program has set one: an object with two owners outlives the deletion of either. */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
   return owner !== undefined && isFree ? { ...metadata, ownerReferences: [owner] } : metadata;
 }
 
-/** Conditions for the pods that are not created without the webhook. One that has `restore` already needs it only for some claims. */
+/**
+ * Conditions for the pods that must not be created without the webhook. A pod that has `restore` already needs it only
+ * for the awaited claims.
+ */
 function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[] {
   return [
     ...(failurePolicy === 'Fail' ? [`!${HAS_RESTORE}`] : []),
@@ -159,7 +163,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
       ...(wanted.selector as LabelSelector),
       matchExpressions: [
         ...((wanted.selector as LabelSelector).matchExpressions ?? []),
-        // With Fail the operator's pods would otherwise wait for themselves.
+        // Exclude the operator's own pods, which with `Fail` would wait for themselves.
         { key: 'app.kubernetes.io/component', operator: 'NotIn', values: ['safekeeper-operator'] },
       ],
     },
@@ -168,7 +172,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
   };
 }
 
-/** An eviction does not have its pod's labels, so all of the namespace come here. */
+/** An eviction does not carry its pod's labels, so the webhook gets all evictions of the namespace. */
 function evictionEntry(endpoint: WebhookEndpoint, cluster: ClusterName) {
   return {
     ...entryFor(endpoint, 'evict', cluster, 'pods/eviction'),

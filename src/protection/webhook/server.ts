@@ -23,13 +23,19 @@ export interface WebhookOptions {
 }
 
 const RELOAD_MS = 10_000;
-/** A pod gets its signal while its endpoint is still being removed. A call that it refused would cost a pod its `restore`. */
+/**
+ * Keep serving for this long after the stop signal, which arrives while the endpoint is still being removed. A refused
+ * call would cost a pod its `restore`.
+ */
 const LINGER_MS = 5_000;
 const CLOSE_GRACE_MS = 2_000;
-/** Each may hold a whole pod in memory. */
+/** Limits memory, because each connection may hold a whole pod. */
 const CONNECTIONS_MAX = 64;
 
-/** The webhook of one replica, leading or not. While it cannot start the operator heals as it does without one. */
+/**
+ * The webhook of one replica of the operator, leader or not. While it cannot start, the operator heals as it does
+ * without a webhook.
+ */
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
   operator: OperatorImage | undefined;
