@@ -358,7 +358,7 @@ function tally(count: number, state: string): string[] {
   return count === 0 ? [] : [`${count} ${count === 1 ? 'timeline is' : 'timelines are'} ${state}`];
 }
 
-/** The wait to show when there are several. */
+/** Of several reasons to wait, the one to show. */
 function waitReason(reasons: readonly Reason[]): Reason {
   return reasons.includes('GracePeriod') ? 'GracePeriod' : (reasons[0] ?? 'Observing');
 }

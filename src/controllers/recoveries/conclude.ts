@@ -36,7 +36,7 @@ export type RecoveryResult =
       readonly kind: 'Failed';
       readonly reason: Reason;
       readonly message: string;
-      /** What the restored replica should have had, if it has less. */
+      /** The position that the restored replica should have reached, if it has not. */
       readonly promised?: RecordedReplica;
     };
 

@@ -16,7 +16,7 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
  */
 const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
-/** How long all requests wait after one that got no response, for example because the storage controller restarts. */
+/** How long all requests pause after one got no response, for example because the storage controller restarts. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
 const PRESENCE_INTERVAL_MS = 500;
@@ -63,7 +63,7 @@ export class Migrations {
   private readonly objections = new Map<ObjectKey, string>();
   /** The last members that the storage controller has confirmed, also for timelines that are no longer tracked. */
   private readonly confirmed = new LRUCache<ObjectKey, string>({
-    // `max` would allocate all entries at once.
+    // `maxSize` is used because `max` would allocate all entries at once.
     maxSize: CONFIRMED_MAX,
     sizeCalculation: () => 1,
   });
@@ -128,7 +128,7 @@ export class Migrations {
     return this.next().includes(key);
   }
 
-  /** Removes a timeline from the queue that cannot use its turn now. */
+  /** Removes a timeline that cannot use its turn now from the queue. */
   pass(key: ObjectKey): void {
     if (this.begun.delete(key) || this.waiting.delete(key)) this.announce();
   }

@@ -23,8 +23,8 @@ export interface PullListener {
 }
 
 /**
- * How long a pull may continue when its recovery is cancelled. A safekeeper that loses the request while it installs the
- * copy holds the timeline as "being created" until it is restarted. Small timelines arrive within this time.
+ * How long a pull may continue after its recovery is cancelled. If a safekeeper loses the request while it installs the
+ * copy, it keeps the timeline as "being created" until it is restarted. Small timelines arrive within this time.
  */
 const PULL_END_MS = 3_000;
 const DISOWN_TRIES = 3;

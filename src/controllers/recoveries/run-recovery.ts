@@ -181,7 +181,7 @@ async function withTimeout<Value>(
 
 interface Ready {
   readonly turn: Turn;
-  /** Since when the recipient had been lost when the fence was raised. */
+  /** Since when the recipient's replica had been lost, as known when the fence was raised. */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;
 }

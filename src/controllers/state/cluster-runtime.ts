@@ -328,7 +328,7 @@ export class ClusterRuntime {
     this.unexpected = undefined;
   }
 
-  /** The first fault of a scan is reported. */
+  /** Only the first fault of a scan is reported. */
   noteFault(message: string): void {
     this.unexpected ??= message;
   }

@@ -7,7 +7,7 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
 
-  /** A safekeeper without a pod has no obstacle yet. */
+  /** The outlook for a safekeeper. One without a pod has no obstacles yet. */
   of(id: SafekeeperId): RepairOutlook {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }

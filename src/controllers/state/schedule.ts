@@ -31,7 +31,10 @@ export interface ScheduleOptions {
 
 /** Dispose it when the reconcile has ended. */
 export interface Check extends Disposable {
-  /** Set when it is the turn of the timeline's WAL files. Each round reads other segments of long timelines. */
+  /**
+   * The number of the round, if this reconcile should also check the timeline's WAL files. It selects which segments of
+   * a long timeline are read.
+   */
   readonly fileRound: number | undefined;
 }
 
@@ -51,7 +54,7 @@ const INTERVAL_MS_EACH = 360;
 const SCREENS_PER_ROUND = 12;
 /** A round of file checks lasts this many rounds of status reads, because it takes a safekeeper longer. */
 export const FILE_INTERVALS = 6;
-/** Largest share of the time during which a safekeeper checks files. It mostly waits then. */
+/** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**

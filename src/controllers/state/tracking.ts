@@ -96,13 +96,13 @@ export class Tracking {
     this.fencedTerm = fence.term;
   }
 
-  /** `entry` is undefined for a task that leaves no history. */
+  /** Ends the running task. `entry` is undefined if it should not appear in the history. */
   endTask(entry?: HistoryEntry): void {
     this.task = undefined;
     if (entry !== undefined) this.ended = [entry, ...this.ended].slice(0, bounds.historyCountMax);
   }
 
-  /** Undefined after a success. */
+  /** Stores the failed attempt; pass undefined after a success. */
   noteFailure(failed: FailedRecovery | undefined): void {
     this.failed = failed;
   }
@@ -122,7 +122,7 @@ export class Tracking {
     this.ended = [];
   }
 
-  /** Undefined when the API server has taken the status. */
+  /** Stores a refused status; pass undefined once the API server has accepted one. */
   noteRefusal(refused: Tracking['refused']): void {
     this.refused = refused;
   }

@@ -97,7 +97,7 @@ function aboutObject(remedy: string | undefined, replicas: readonly Replica[]): 
   return { text: `A patch sets the members${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
 }
 
-/** Makes the patch invalid, so that nobody applies it unread. */
+/** This is no number, so the patch is invalid until somebody has read it and filled it in. */
 const PLACEHOLDER = 'ID';
 /**
  * The safekeepers that have the timeline, and a placeholder for each that must have lost it: a timeline has an odd

@@ -30,7 +30,7 @@ export async function checkDisks(
   let respondedCount = 0;
   const check = async ({ id, answer }: Reading) => {
     const disk = cluster.safekeepers.get(id)?.disk;
-    // Damage ends when the replica is gone, because a later one is new.
+    // Forget the damage when the replica is gone, because a later replica is a new one.
     if (answer.kind === 'NotFound' || answer.kind === 'Deleted') disks.forget(id);
     if (answer.kind !== 'Status' || disk === undefined) return;
     if (fileRound !== undefined && !disks.valid().has(id)) {

@@ -88,7 +88,7 @@ export async function exclude(
   }
 }
 
-/** A busy safekeeper may take seconds to respond. One that is down refuses connections at once. */
+/** Whether the safekeeper responds. A busy one may take seconds, while one that is down refuses connections at once. */
 async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
   signal: AbortSignal,
@@ -160,7 +160,7 @@ export function waitForMigration(context: ReconcileContext, wanted: WantedMigrat
     reason: 'Migrating',
     ready: 'ReplicaUnreachable',
     stalled: isOverdue ? 'ReplicaUnreachable' : isFailing ? 'RecoveryKeepsFailing' : undefined,
-    // It is enqueued when its turn comes.
+    // The timeline is enqueued earlier if its turn comes.
     untilMs: failure !== undefined && failure.againMs > nowMs ? failure.againMs : nowMs + BLOCKED_RECHECK_MS,
     message: describe(migration, migrations, key) + (failure === undefined ? '' : describeLaggards(wanted)),
   };

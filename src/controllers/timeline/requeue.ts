@@ -119,7 +119,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Retired':
     case 'Propose':
     case 'Problem':
-    // It is enqueued when its turn comes.
+    // A queued timeline is enqueued earlier if its turn comes.
     case 'Queued':
       return BLOCKED_RECHECK_MS;
     case 'Observing':

@@ -100,14 +100,14 @@ export class UnmanagedObjects {
           remedy: 'DeleteObject',
         };
       }
-      // A person's object has taken over.
+      // Remove the inventory's object, because a person's object has taken over.
       if (entry?.kind === 'Usable' && leading.status?.replicas !== undefined)
         await inventory.remove(object, entry.cluster, signal);
       return BLOCKED_RECHECK_MS;
     }
     if (entry?.kind === 'Unusable')
       return problem(entry.reason, `SafekeeperCluster ${spec.value.clusterName}: ${entry.message}`);
-    // The garbage collector deletes it with its cluster, which is no reason for an alarm.
+    // Wait for the garbage collector, which deletes an owned object with its cluster. That is no reason for an alarm.
     const isOwned = object.metadata.ownerReferences?.some(
       ({ kind, name }) => kind === CLUSTER_NAMES.kind && name === spec.value.clusterName,
     );
@@ -127,7 +127,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // Backup tools restore objects without their owners, so the garbage collector does not delete them.
+    // Advise deleting them by hand: backup tools restore objects without their owners, so the garbage collector leaves
+    // them.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all objects that its inventory made'),

@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 
 type Ids = readonly SafekeeperId[];
 
-/** What the peers' lists say of a timeline. */
+/** What the peers' lists of timelines show about one timeline. */
 export interface Listing {
   readonly listedBy: Ids;
   /** Whether every safekeeper in `listedBy` has reported the timeline's activity. */

@@ -12,8 +12,8 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members in the last response of a replica. They count only while no replica responds, and then nothing can be
-   * copied.
+   * The members according to the last response of a replica. They are used only while no replica responds, when nothing
+   * can be copied anyway.
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
@@ -29,7 +29,7 @@ export interface MemberSources {
   readonly unlisted?: readonly SafekeeperId[];
   /** Safekeepers that are gone for good, and their successors. */
   readonly replacements?: Replacements;
-  /** Replaced safekeepers that were members of this timeline, as far as that was seen. */
+  /** Replaced safekeepers that are known to have been members of this timeline. */
   readonly former?: readonly SafekeeperId[];
   /** Whether their successors have ever had the timeline. */
   readonly hasMoved?: boolean;

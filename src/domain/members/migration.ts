@@ -49,9 +49,9 @@ export interface MigrationInput {
   readonly mayLeave: (id: SafekeeperId) => boolean;
   /** Whether a new member has the timeline with its own history, or still the tombstone of its last exclusion. */
   readonly isUntouched: (id: SafekeeperId) => boolean;
-  /** Whether a recovery cannot fill an empty new member, because too few of the new members have the timeline. */
+  /** Whether too few of the new members have the timeline for a recovery to fill an empty one. */
   readonly isStuck: boolean;
-  /** Whether a safekeeper responds, or is gone for good. */
+  /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
   readonly mayRemoveMember: (id: SafekeeperId) => boolean;
 }
 
@@ -98,14 +98,15 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const target = current.map((id) => (id === leaving ? successor : id));
     return change('Migrate', leaving, target, [leaving]);
   }
-  // The storage controller may have begun a change that it has told no safekeeper yet.
+  // Abort a move that the spec no longer asks for: the storage controller may have begun it without telling any
+  // safekeeper.
   const unwanted = input.isConfirmed ? undefined : begun.find((id) => !replacements.has(id));
   return unwanted === undefined ? undefined : change('Abort', unwanted, current, []);
 }
 
 /**
- * Members of `target` whose WAL has to grow before the storage controller can finish: it waits until a majority has the
- * most advanced log. Empty while a compute is connected, which sends them the rest.
+ * Members of `target` whose WAL has to grow before the storage controller can finish, because it waits until a majority
+ * has the most advanced log. Empty while a compute is connected, which sends them the rest.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

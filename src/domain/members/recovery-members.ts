@@ -61,7 +61,7 @@ function fromGeneration(
         `is ${formatIds(members.all)}, which is binding. Correct or remove ${field}.`,
     };
   }
-  // A safekeeper that left the timeline may keep an older configuration forever.
+  // Compare only current members, because a safekeeper that left the timeline may keep an older configuration for ever.
   const behind = answered.find(({ id, membership }) => membership.generation !== generation && all.includes(id));
   return behind === undefined
     ? { kind: 'Members', members }

@@ -83,7 +83,7 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
     }
   }
-  // Each entry applies by itself: a member that still runs keeps its place.
+  // Each entry of `spec.replace` applies separately: a member that still runs keeps its place.
   const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
   const replace = (ids: readonly SafekeeperId[]) => [
     ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),

@@ -26,7 +26,7 @@ export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | '
    * Whether `spec.replace` says that a safekeeper is gone for good. One that is only being drained must still respond.
    */
   readonly isReplaced: (id: SafekeeperId) => boolean;
-  /** Whether a safekeeper need not respond to give the timeline up. */
+  /** Whether a migration may remove a safekeeper from the timeline although it does not respond. */
   readonly mayBeUnreachable: (id: SafekeeperId) => boolean;
 }
 

@@ -58,7 +58,7 @@ export interface PlanInput {
    * grace period, because nothing can return to a locked data directory.
    */
   readonly ownRecipient: SafekeeperId | undefined;
-  /** Result of `donorTurn`. */
+  /** Selects among equally good donors; see `donorTurn`. */
   readonly donorTurn: number;
   /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/recovery.md). */
   readonly brake: string | undefined;
@@ -208,7 +208,7 @@ export type Plan =
   | { readonly kind: 'Fence'; readonly refill: Refill }
   | (Advised & {
       readonly kind: 'Blocked';
-      /** The member that takes no WAL. */
+      /** The member that accepts no WAL, for `ReplicaStuck`. */
       readonly stuck?: SafekeeperId;
       readonly repair?: SealRepair;
       readonly reason: BlockedReason;

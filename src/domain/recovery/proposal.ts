@@ -59,7 +59,7 @@ export function isSurvivorDecision(value: string | undefined): boolean {
   return value?.startsWith(SURVIVOR) === true;
 }
 
-/** A warning about computes that the decision restarts; empty when none is connected. */
+/** A warning that the decision restarts the walproposers of connected computes; empty if none is connected. */
 export function describeInterruption({ interrupts }: Proposal): string {
   if (interrupts === 0) return '';
   return ` This restarts only the walproposer of ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}. Commits pause briefly.`;

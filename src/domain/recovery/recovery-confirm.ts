@@ -29,9 +29,9 @@ export type Confirmation =
       readonly donor: Witness;
       /** Lowest term that the copy must have. */
       readonly floor: Term;
-      /** The highest term of any member, which our own control file gets. */
+      /** The highest term of any member. `restore` writes it into the new replica's control file. */
       readonly highestTerm: Term;
-      /** Least log that the copy must hold. */
+      /** The copy's log must reach at least this far. */
       readonly expected: LogEnd;
     }
   | { readonly kind: 'Discarded'; readonly message: string };

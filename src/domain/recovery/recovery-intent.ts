@@ -25,7 +25,7 @@ export interface RecoveryIntent {
   readonly duringElection: boolean;
   /** The members whose terms are raised: all that returned a status, whether or not they are witnesses. */
   readonly raised: readonly SafekeeperId[];
-  /** They must still be witnesses at the pull. */
+  /** The planned witnesses, which must still be witnesses at the pull. */
   readonly witnesses: readonly SafekeeperId[];
   /** End of the planned donor's log. The donor itself is chosen again once the fence is raised. */
   readonly planned: LogEnd;
@@ -50,7 +50,7 @@ export interface Proposal {
   readonly forced: boolean;
   /** Committed WAL that the donor is known to lack; only for a forced proposal. */
   readonly walLostBytes: bigint;
-  /** Number of connected computes that the fence restarts. */
+  /** The number of connected computes whose walproposer the fence restarts. */
   readonly interrupts: number;
 }
 
@@ -169,7 +169,7 @@ export function chooseFence(
   return { term: fenceTerm(highest, wallTimeMs), decidedAtMs: wallTimeMs, lost: new Map(lost) };
 }
 
-/** Number of connected computes that are restarted when these replicas are raised to the fence. */
+/** The number of connected computes whose walproposer restarts when these replicas get the fence's term. */
 export function interruptedComputes(fence: Fence, replicas: readonly Witness[]): number {
   if (replicas.every(({ status }) => status.term >= fence.term)) return 0;
   return Math.max(0, ...replicas.filter(isConnected).map(({ status }) => status.computes));

@@ -49,7 +49,7 @@ export const EMPTY_MEMORY: RecoveryMemory = {
   electionSinceMs: undefined,
 };
 
-/** Adds one round of reads. */
+/** Returns the memory with one more round of reads. */
 export function remember(memory: RecoveryMemory, observation: Observation, nowMs: number): RecoveryMemory {
   const since = new Map<SafekeeperId, { key: string; sinceMs: number }>();
   const positions = new Map<SafekeeperId, Position>();
@@ -90,7 +90,7 @@ export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs:
   return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
 }
 
-/** Only the needed part of the status, because it is kept for every timeline. */
+/** Keeps only the needed part of the status, because this is stored for every timeline. */
 function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehind: boolean, nowMs: number): Position {
   const { term, lastLogTerm, flushLsn, commitLsn } = status;
   const unmoved = earlier?.flushLsn === flushLsn ? earlier : undefined;

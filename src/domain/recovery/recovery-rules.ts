@@ -119,7 +119,7 @@ export function probationMs(
   return isLevel ? gracePeriodOf(input) - sameAnswerForMs(input.memory, input.observation, id, input.nowMs) : Infinity;
 }
 
-/** Refusals by a person or by the storm brake. */
+/** Refuses the recovery if the spec disables it, or the storm brake is on. */
 export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
   if (input.policy.mode === 'Disabled') {
     return blocked('RecoveryDisabled', `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled.`);
@@ -148,7 +148,7 @@ export function inspectDisks(input: PlanInput, replicas: readonly Replica[], los
   return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
 }
 
-/** A pull that fills the disk would stop the healthy timelines there. */
+/** Refuses a pull that would fill the recipient's disk, which would stop its healthy timelines too. */
 export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
   const space = input.evidence.spaces.get(lost.id);
   const donor = chooseDonor(witnesses, input.donorTurn);

@@ -10,7 +10,7 @@ import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 // if the compute is alive. A listed connection does not prove that: a safekeeper lists a compute whose machine has died
 // as streaming for ten more minutes. But a living compute sends a message every second, which a probe can detect.
 
-/** A safekeeper flushes once a second, so committed WAL that still arrives moves its commit_lsn within this time. */
+/** A safekeeper flushes once a second, so if committed WAL is still arriving, its commit_lsn moves within this time. */
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
 /** The first probe has a short timeout, because it holds up other timelines. Probes after a failed one wait longer. */

@@ -82,7 +82,7 @@ export function planRefill(
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
-    // One fence for each start of the process: if it does not help, another one would not either.
+    // Only one fence for each start of the process. If that has not helped, another one would not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
   // If the hollow replica can vote, fence only when every witness has all committed WAL, so that no election loses any.
@@ -108,7 +108,10 @@ export function findOutvoted(members: Members | undefined, replicas: readonly Re
   return hollow.flatMap(({ id, status }) => (status !== undefined && compareLogEnds(status, best) < 0 ? id : []));
 }
 
-/** A safekeeper never truncates committed WAL, so no compute refills a replica that has committed another history. */
+/**
+ * Whether a connected compute can refill the replica. It cannot if the replica has committed another history, because a
+ * safekeeper never truncates committed WAL.
+ */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;
   return witnesses.every((witness) => {

@@ -24,7 +24,10 @@ export interface Replica {
   readonly status: ReplicaStatus | undefined;
   /** Why it is not Present, for people; empty when it is. */
   readonly message: string;
-  /** A lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull can replace it. */
+  /**
+   * Set for a lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull
+   * can replace it.
+   */
   readonly mayBeUnloaded?: boolean;
   /** A new member without the timeline, which has probably never had it. For the rules it counts as lost. */
   readonly isAwaited?: boolean;
@@ -169,7 +172,7 @@ function list(names: readonly string[]): string {
   return names.length > 3 ? `${shown} and ${names.length - 3} more` : shown;
 }
 
-/** A safekeeper that refuses the operator may still serve computes. */
+/** Whether the replica may be serving a compute. A safekeeper that refuses the operator's requests still might. */
 export function mayServe({ state, status }: Replica): boolean {
   return status !== undefined || state === 'Unknown';
 }

@@ -7,8 +7,8 @@ import type { RecoveryMemory } from '../recovery/recovery-memory.ts';
 import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
- * Witnesses that commits cannot count on now: a compute streams to another member, but not to them, or they have not caught up.
- * A pod that has just returned is one, until the compute has resolved its name again.
+ * Witnesses that commits cannot count on now: a compute streams to another member but not to them, or they have not
+ * caught up. That includes a pod that has just returned, until the compute has resolved its name again.
  */
 export function findDetached(
   witnesses: readonly Witness[],
@@ -32,7 +32,7 @@ export function planStuck(
   replicas: readonly Witness[],
   { former = [] }: Pick<Members, 'former'>,
 ): Plan | undefined {
-  // Without a compute nobody brings a lagging replica up to date.
+  // A lag means nothing without a compute, because only a compute brings a replica up to date.
   if (!replicas.some(({ status }) => status.compute === 'Streaming')) return undefined;
   const stuck = replicas.flatMap(({ id, status }) => {
     // After a replacement, a replica without a compute is not stuck: the compute may still have the old list, without

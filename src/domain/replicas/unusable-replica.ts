@@ -8,7 +8,7 @@ import { isBarred, planRefill } from './refill.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { MENTIONS } from '../advice.ts';
 
-/** Replicas that exist but are unusable, when nothing else is lost. Those that endanger commits come first. */
+/** The plan for replicas that exist but are unusable, when none is lost. Those that endanger commits come first. */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
   const areObvious = members.membership.generation > 0 || input.sources.cluster?.length === USUAL_MEMBER_COUNT;

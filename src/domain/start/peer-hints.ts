@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';
 import type { Observation } from '../observation.ts';
 
-// What a stopped safekeeper may conclude about a timeline from its peers alone.
+// What a stopped safekeeper may conclude about a timeline from its peers' responses alone.
 
 /**
  * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore

@@ -20,14 +20,14 @@ export interface Debt {
   readonly own: OwnState;
   /** Whether the timeline has a membership generation; undefined if no source has said. */
   readonly hasGeneration: boolean | undefined;
-  /** Reason of the last failed attempt; undefined before the first. */
+  /** Why the last attempt to restore it failed; undefined before the first. */
   readonly refusal: string | undefined;
-  /** The other members at that attempt; empty when they are not known. */
+  /** The states of the other members at that attempt; empty if they are not known. */
   readonly others: readonly ReplicaStateKind[];
 }
 
 export interface Circumstances {
-  /** An operator restarts the safekeeper to replace its seals. */
+  /** Whether an operator will restart the safekeeper to replace its seals. */
   readonly isManaged: boolean;
   /** A person has ordered the start. */
   readonly isOrdered: boolean;
@@ -66,7 +66,7 @@ export function isWorthWaiting(
   holderCount: number,
   isWatched: boolean,
 ): boolean {
-  // The operator pulls it while the safekeeper runs.
+  // Do not wait for a missing timeline with generations: the operator can pull it while the safekeeper runs.
   if (own === 'Missing' && hasGeneration === true) return false;
   const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
   // Do not wait if the quorum is lost. A rescue needs running safekeepers, and members that kept their disks but lack
@@ -90,9 +90,11 @@ export interface Hearsay {
   /** `holderCount`: peers that have listed at least one timeline. `otherCount`: all other peers. */
   readonly holderCount: number;
   readonly otherCount: number;
-  /** Every peer that has a disk, or the complete list from elsewhere, was read. */
+  /**
+   * Whether the list of timelines is complete: every peer that has a disk was read, or the list comes from elsewhere.
+   */
   readonly isComplete: boolean;
-  /** The operator knows that there are timelines, and does not name them all. */
+  /** Whether the operator knows that there are timelines, but has not named them all. */
   readonly expectsTimelines: boolean;
 }
 
@@ -113,7 +115,7 @@ export interface Refilled {
   readonly mayLackMore: boolean;
   /** Reason why it ended early, if it did. */
   readonly stopped: string | undefined;
-  /** Complete timelines on the disk. */
+  /** The number of complete timelines on the disk. */
   readonly onDisk: number;
   /** The number of timelines for which {@link isWorthWaiting} holds. */
   readonly keepingFromStart: number;

@@ -50,7 +50,7 @@ export interface Checked {
   readonly notes?: readonly string[];
   /** What has to be applied. */
   readonly manifests: readonly object[];
-  /** Only of an existing cluster. */
+  /** Set only for a cluster that exists. */
   readonly view?: ClusterView;
 }
 

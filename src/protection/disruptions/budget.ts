@@ -30,7 +30,7 @@ export interface Budgets {
   readonly refusal?: string | undefined;
 }
 
-/** On the budget: why it allows no eviction. `kubectl describe pdb` shows it. */
+/** The annotation on the budget that says why it allows no eviction. `kubectl describe pdb` shows it. */
 const HELD_BY = 'safekeeper.dev/held-by';
 const NAME_SUFFIX = '-safekeepers';
 const OURS = `${labels.managedBy}=${MANAGED_BY}`;

@@ -22,7 +22,7 @@ import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 /** Why the pod has to stay, for people; undefined when it may go. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
   const keepsDisk = !losesDisk && isPersistent(layoutOf(pod, view.identities));
-  // Restarting a safekeeper that is down takes nothing away.
+  // A safekeeper that is down and keeps its disk may always be restarted, because no timeline loses anything by that.
   if (keepsDisk && !isReady(pod) && entryOf(view, pod)?.reachable !== true) return undefined;
   const id = idOf(view, pod);
   if (id === undefined) return `it is not known which safekeeper pod ${pod.metadata.name} is`;

@@ -7,11 +7,11 @@ export type RolloutState =
   /** Current, but not ready for `minReadySeconds` yet. */
   | 'Unproven'
   | 'Outdated'
-  /** Outdated, but its workload leaves the moment to a person. */
+  /** Outdated, but its workload leaves the restart to a person. */
   | 'OnDelete'
-  /** Its controller has not read the last change. */
+  /** The workload's controller has not processed the last change yet. */
   | 'Pending'
-  /** It is scaled away, or has no StatefulSet or Deployment. */
+  /** The pod is being scaled away, or has no StatefulSet or Deployment. */
   | 'Released'
   /**
    * Its Deployment starts a second pod beside it in a rollout, even with `maxSurge: 0` while the deletion is refused.

@@ -17,7 +17,7 @@ export async function readZones(
     const name = spec.nodeName;
     if (name === undefined || zones.has(name)) continue;
     try {
-      // Newer versions of Kubernetes copy the label to the pod.
+      // Newer versions of Kubernetes copy the zone label to the pod, which saves reading the node.
       zones.set(
         name,
         metadata.labels?.[ZONE] ?? (await unlessMissing(client.get(NODES, { name }, signal)))?.metadata.labels?.[ZONE],

@@ -21,7 +21,7 @@ export type DiskStep =
   | { readonly kind: 'Delay' }
   | { readonly kind: 'Decide'; readonly disk: NewDisk }
   | DiskWrite
-  /** The claim's deletion cannot be undone, but the pod has to stay. */
+  /** The claim is already being deleted, which cannot be undone, but the pod has to stay for now. */
   | { readonly kind: 'Hold'; readonly why: string }
   | { readonly kind: 'Await'; readonly what: 'Release' | 'Successor' }
   | { readonly kind: 'Done' };
@@ -96,7 +96,8 @@ function decide(facts: DiskFacts): DiskStep {
 /** When the operator's delay ends; NaN while the safekeeper is not silent. A node that is back gets the time to start the pod. */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // On a cordoned node the kubelet has confirmed the end of the process.
+  // On a cordoned node the delay counts from the outage's start, because the kubelet has confirmed the end of the
+  // process.
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -238,8 +239,8 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk: a replaced or wiped machine registers under its old name. A return after
- * the decision does not count, and cancels the decision.
+ * Whether the node is back without the disk: a replaced or wiped machine registers under its old name. False if the
+ * node returned only after the decision, so that the decision is cancelled.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

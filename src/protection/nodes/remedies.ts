@@ -26,7 +26,7 @@ export interface OutageFacts {
 
 type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
-/** A pod is scheduled within this time, and a compute finds a safekeeper that is back. */
+/** Time for a pod to be scheduled, and for a compute to find a safekeeper that is back. */
 const SETTLING_MS = 60_000;
 
 /**

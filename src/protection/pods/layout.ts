@@ -72,7 +72,7 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // Kubernetes expands $(NAME) before any script runs.
+    // A script's assignment does not affect $(NAME), which Kubernetes expands before the script runs.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });

@@ -32,7 +32,7 @@ export function stateOf(node: Node | undefined): { readonly state: NodeState; re
   return { state: node.spec?.unschedulable === true ? 'Cordoned' : 'Ready', sinceMs: Number.NaN };
 }
 
-/** Whether a kubelet would confirm the end of a pod there. */
+/** Whether the node's kubelet still reports, so that it would confirm the end of a pod. */
 export function isUp(node: Node | undefined): boolean {
   return ['Ready', 'Cordoned'].includes(stateOf(node).state);
 }

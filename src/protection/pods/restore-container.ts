@@ -27,7 +27,7 @@ export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMa
 /** The user `neon` of Neon's image. */
 export const NEON_USER = 1000;
 
-/** `image` is the operator's own: the author of a SafekeeperCluster chooses neither image nor command. */
+/** `image` is the operator's own, because the author of a SafekeeperCluster must choose neither image nor command. */
 export function injectionFor(view: ClusterView, pod: Pod, image: string): Result<Injection, LayoutProblem> {
   const layout = layoutOf(pod, view.identities);
   if (!layout.ok) return layout;
@@ -121,7 +121,7 @@ function securityContextOf(
   return { ...own, runAsUser: reported ?? (capabilities?.drop === undefined ? 0 : NEON_USER) };
 }
 
-/** The container runs last, after those that prepare the volume. */
+/** The container is appended, so that it runs after those that prepare the volume. */
 function additionsOf({ container, volume, imagePullSecrets }: Injection) {
   const lists = { initContainers: [container], volumes: [volume], imagePullSecrets };
   return (Object.entries(lists) as Array<[keyof typeof lists, readonly object[]]>).filter(

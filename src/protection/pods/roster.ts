@@ -10,7 +10,7 @@ import { comesAfter, type Workload } from './workloads.ts';
 
 /** Kubernetes' limit for all annotations of an object. */
 const ANNOTATION_BYTES_MAX = 256 * 1024;
-/** For annotations that later webhooks, the network plugin and the operator add. */
+/** Space for annotations that later webhooks, the network plugin and the operator add. */
 const RESERVED_BYTES = 16 * 1024;
 
 /** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */

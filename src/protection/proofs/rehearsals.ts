@@ -197,7 +197,7 @@ export class Rehearsals {
     if (!isInjected) return { admission, ...references };
     // Only the admitted pod shows the secrets of its service account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
-    // A pod without any secret shows that the image needs none.
+    // No secret is needed if a pod without any has pulled the image.
     const isProven = pods.some(
       (pod) =>
         hasPulled(pod, findRestore(admitted)?.image ?? operator.image) &&

@@ -59,7 +59,7 @@ const EVICTION_REVIEW_MS = 3_000;
 async function review(options: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
   const at = clusterOfPath(message.url?.split('?')[0] ?? '');
   using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
-  // A caller that sends slowly must not keep its turn.
+  // Cut off a caller that sends slowly, so that it does not keep its turn.
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));

@@ -133,7 +133,7 @@ export class PodWatch {
   private take(change: Change<Pod>): PodChange | undefined {
     const { object: pod } = change;
     const { uid = '' } = pod.metadata;
-    // A pod that loses a label of the selector is reported as deleted, too. The next scan forgets that.
+    // A pod that no longer matches the selector is reported as deleted, too. The next scan corrects that.
     const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
     const isFirstSight = change.kind === 'Added' && last < Infinity;
     if (last > (this.ended.get(uid) ?? -1)) {

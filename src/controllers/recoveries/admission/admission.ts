@@ -32,7 +32,7 @@ export interface Turn extends Disposable {
   startPull(donor: SafekeeperId, signal: AbortSignal): Promise<Running>;
 }
 
-/** A timeline that needs a recovery between two safekeepers. */
+/** A timeline that needs a copy from one safekeeper to another. */
 export interface Candidate extends Exposure, Pair {
   readonly key: ObjectKey;
   readonly sizeBytes: number;

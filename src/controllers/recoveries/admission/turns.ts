@@ -5,7 +5,7 @@ import { RecoveryQueue } from './recovery-queue.ts';
 
 /** A running task, until disposed. */
 export interface Running extends Disposable {
-  /** Ends it with success, so that its duration counts. */
+  /** Ends the task as a success, so that its duration is used for estimates. */
   succeed(): void;
 }
 
