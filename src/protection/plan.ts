@@ -96,8 +96,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // No other restart while the stored repair changes. A pod may be dispensable only for its own repair, which is not
-  // planned until the end of the last one is stored.
+  // Restart no pod until the changed repair is stored. The next repair is planned only after that, and its pod may look
+  // dispensable now although only that repair may restart it.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],

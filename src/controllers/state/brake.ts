@@ -5,8 +5,8 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Computing the brake may walk all losses. So in a mass loss it is computed again only after the table has changed once
- * for each this many losses, or after the next scan.
+ * Limits how often the brake is computed, because that may walk all losses. With 1,000 losses it is computed again
+ * after about 10 changes of the table, or after the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 

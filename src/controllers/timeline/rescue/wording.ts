@@ -216,8 +216,8 @@ export function describeObjection({ id }: Rescue): Obstacle {
 }
 
 /**
- * Adds to the message that the annotation does not begin the plan. For a malformed value that comes first, because a
- * long message is cut.
+ * Tells the reader that the annotation was ignored. For a malformed value this note comes before the message, so that
+ * it survives if a long message is cut.
  */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
