@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { relate } from '../../src/domain/history/history.ts';
-import { type Bounds, exploreHistories } from './history.ts';
+import { type Bounds, exploreHistories, termsAgreeWithBytes } from './history.ts';
 
-const SOUND = { elections: 3, records: 2, rollsBack: false };
-const ROLLED_BACK = { elections: 2, records: 1, rollsBack: true };
+const SOUND = { elections: 3, records: 2, rollsBack: 0 } as const;
+const ROLLED_BACK = { elections: 2, records: 1, rollsBack: 3 } as const;
 
 test.each([SOUND, ROLLED_BACK])('terms tell what the records would: %o', (bounds) => {
-  const { states, violation } = exploreHistories(bounds);
+  const { states, violation } = exploreHistories(bounds, termsAgreeWithBytes);
   expect(violation).toBeUndefined();
   expect(states).toBeGreaterThan(1_000);
 });
@@ -28,5 +28,5 @@ test.each<[string, string, Bounds]>([
     { ...ROLLED_BACK, relate: (history, log) => ({ ...relate(history, log), kind: 'Prefix' }) },
   ],
 ])('without %s, %s', (_what, violation, bounds) => {
-  expect(exploreHistories(bounds).violation).toBe(violation);
+  expect(exploreHistories(bounds, termsAgreeWithBytes).violation).toBe(violation);
 });

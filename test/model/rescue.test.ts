@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { exploreRescue, type Situation } from './rescue.ts';
+import type { Situation } from './rescue-state.ts';
+import { exploreRescue } from './rescue.ts';
 
 const SITUATIONS = [true, false].flatMap((isProtected) =>
   (['None', 'Known', 'Unknown'] as const).flatMap((compute) =>
@@ -7,9 +8,21 @@ const SITUATIONS = [true, false].flatMap((isProtected) =>
   ),
 );
 
-test.each(SITUATIONS)('a rescue harms nothing, and can end: %o', (situation) => {
-  const { violation, healed } = exploreRescue(situation);
-  expect(violation).toBeUndefined();
+const SEALED = { isProtected: true, compute: 'None', hasRemoteWal: false } as const;
+const WITH_NEW_COMPUTE = { ...SEALED, newCompute: 'Prompt' } as const;
+const REPEATED_TERM = { ...WITH_NEW_COMPUTE, hasRolledBack: true } as const;
+
+const violationsIn = (situation: Situation) => Object.keys(exploreRescue(situation).violations);
+
+test.each<Situation>([
+  ...SITUATIONS,
+  WITH_NEW_COMPUTE,
+  { ...WITH_NEW_COMPUTE, hasRemoteWal: true },
+  { ...REPEATED_TERM, hasFingerprint: true },
+  { ...SEALED, compute: 'Known', hasRolledBack: true, hasFingerprint: true },
+])('a rescue harms nothing, and can end: %o', (situation) => {
+  const { violations, healed } = exploreRescue(situation);
+  expect(violations).toEqual({});
   expect(healed).toBeGreaterThan(0);
 });
 
@@ -30,7 +43,7 @@ test.each<[string, string, Partial<Situation>]>([
   ],
   [
     'naming the compute before the fence',
-    'the compute panics',
+    'the old compute panics',
     { alter: (step) => (step.kind === 'SetTermHistory' ? { kind: 'Fence', ids: [], term: step.vote } : step) },
   ],
   [
@@ -44,5 +57,18 @@ test.each<[string, string, Partial<Situation>]>([
     },
   ],
 ])('without %s, %s', (_rule, what, change) => {
-  expect(exploreRescue({ ...TYPICAL, ...change }).violation?.what).toBe(what);
+  expect(violationsIn({ ...TYPICAL, ...change })).toEqual([what]);
+});
+
+test('without the fingerprint, a repeated term passes for Safe', () => {
+  expect(violationsIn(REPEATED_TERM)).toEqual(['the status says Safe without the commits']);
+});
+
+// Known faults: "What the searches find" in docs/internals/model-check.md. A row that is mended moves to the first test.
+test.each<[string, Partial<Situation>]>([
+  ['its election outlasts the timers', { newCompute: 'Slow' }],
+  ['the last seed completes the majority', { hasGoneMember: true }],
+  ['it wins the election after the fence', { compute: 'Known' }],
+])('a new compute passes for the old one if %s', (_when, change) => {
+  expect(violationsIn({ ...WITH_NEW_COMPUTE, ...change })).toEqual(['the result denies a loss']);
 });
