@@ -125,7 +125,7 @@ export class Decisions {
     return continues(this.writtenLog(log), this.writtenLog(prefix));
   }
 
-  /** The records of `prefix`, and behind them those of `log`. */
+  /** The records of `prefix`, and after them those of `log`. */
   spliced(prefix: LogId, log: LogId): LogId {
     const length = Math.min(this.logs.length(prefix), this.logs.length(log));
     return this.logs.intern([...this.logs.get(prefix).slice(0, length), ...this.logs.get(log).slice(length)]);

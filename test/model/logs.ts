@@ -13,7 +13,7 @@ export const EMPTY_LOG: LogId = 2;
 export const NO_ANSWER: LogId = 255;
 
 /**
- * A term of the model, one byte: 16 for each second of a fence's 1,024, plus the rest. It keeps order, successors and the
+ * A term of the model, one byte: 16 for each second of a fence's 1,024, plus the rest. It keeps order, the next term and the
  * distance of fences, as long as no sixteen campaigns follow one fence.
  */
 export type ModelTerm = number;

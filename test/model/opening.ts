@@ -18,7 +18,7 @@ const [A, B, C, D] = [0, 1, 2, 3];
 const [FIRST, SECOND] = [0, 1];
 
 /**
- * C is lost. The first operator raises only A, to a high term, and gives up. The second one restores C behind a lower fence.
+ * C is lost. The first operator raises only A, to a high term, and gives up. The second one restores C with a lower fence.
  * Only A knows the higher term.
  */
 export const HALF_DONE_FENCE: readonly OpeningStep[] = [

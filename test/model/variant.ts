@@ -16,7 +16,7 @@ export interface Variant {
   readonly processes: 'Told' | 'Alike';
   /** Which witnesses are raised before the final read: all, or only the first one, with or without the final read noticing. */
   readonly raised: 'All' | 'One' | 'OneUnnoticed';
-  /** Whether the donor is chosen by the reads behind the fence, or by those of the plan. */
+  /** Whether the donor is chosen by the reads after the fence, or by those of the plan. */
   readonly look: 'BehindFence' | 'BeforeFence';
   /** `OneTooFew`: plans use one witness fewer than the bound, and count the answer of another one in its place. */
   readonly witnesses: 'All' | 'OneTooFew';
@@ -43,7 +43,7 @@ export interface Variant {
   readonly replaced: 'Silent' | 'Runs';
   /**
    * Whether a loss may be a repair, which sets a replica aside and can crash: the old one is then put back, only while its
-   * successor is not in place, or at any time.
+   * new replica is not in place, or at any time.
    */
   readonly repairs: 'None' | 'Undone' | 'UndoneLate';
   /**

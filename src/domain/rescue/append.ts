@@ -8,8 +8,9 @@ import { finish, requireQuorum, seededOf } from './take-over.ts';
 import { save } from './transitions.ts';
 
 /**
- * Postgres starts only where the pageserver knows the previous record, and a crash makes it forget that. So the rescue is elected
- * like a compute, and writes one record without data. Each attempt writes the same bytes, and only on seeds without other WAL.
+ * Writes one WAL record without data to the seeds, as a compute would after its election. Postgres starts only where the
+ * pageserver knows the position of the previous record, and a crash makes the pageserver forget that. Each attempt writes the
+ * same bytes, and only to seeds without other WAL.
  */
 export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;
@@ -24,7 +25,7 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // Whoever was elected later has taken the record over, or has written others.
+  // A compute that was elected after the rescue has either adopted the rescue's WAL record, or written its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

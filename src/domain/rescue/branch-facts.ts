@@ -6,15 +6,16 @@ import { type Log, relate } from '../history/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
 import type { BranchPoint } from '../history/ingested.ts';
 
-// "Branches" in docs/internals/rescue.md. Once another history has passed a branch point, nothing in Neon shows the loss.
+// Which branches begin in WAL that was given up ("Branches" in docs/internals/rescue.md). The operator has to store that: once
+// another history has passed a branch point, nothing in Neon shows the loss.
 
-/** The part of a timeline's record that says what was built on WAL that is given up. No later decision resets it. */
+/** What is stored about the branches that were built on WAL which this timeline has given up. No later decision resets it. */
 export interface BranchFacts {
-  /** The WAL behind this position was given up, and the pageserver has not listed the branches since. */
+  /** The WAL after this position was given up, and the pageserver has not listed the branches since. */
   readonly cutLsn: Lsn | undefined;
   /** Branches of such WAL and their descendants, each with the id of the rescue that has cut it off. */
   readonly lost: ReadonlyMap<TimelineId, string>;
-  /** Those that may as well be of the new history, each with the id that a person's decision has to name. */
+  /** Branches that may belong to either history, each with the id that a person's decision has to name. */
   readonly doubted: ReadonlyMap<TimelineId, string>;
 }
 
@@ -31,7 +32,7 @@ export function withCut(facts: BranchFacts, lsn: Lsn): BranchFacts {
   return { ...facts, cutLsn: minLsn(facts.cutLsn ?? lsn, lsn) };
 }
 
-/** A branch keeps its first cause. */
+/** Adds lost branches. A branch that is lost already keeps its first cause. */
 export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id)).slice(0, LOST_BRANCHES_MAX - facts.lost.size);
   return added.length === 0
@@ -39,7 +40,7 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
     : { ...withoutDoubts(facts, added), lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
 }
 
-/** A full list stays as it is, because it stands for branches that it does not name. */
+/** Removes deleted branches. A full list stays as it is, because it also stands for branches that it does not name. */
 export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) => boolean): BranchFacts {
   if (facts.lost.size >= LOST_BRANCHES_MAX) return facts;
   return { ...facts, lost: new Map([...facts.lost].filter(([id]) => !isDeleted(id))) };
@@ -50,7 +51,7 @@ export function doubtAt(wallTimeMs: number): string {
   return Math.floor(wallTimeMs).toString(16).padStart(NO_RESCUE.length, '0');
 }
 
-/** A later doubt replaces an earlier one. More than can be stored count as lost. */
+/** Puts branches in doubt, in place of any earlier doubt about them. If there are too many to store, they count as lost. */
 export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id));
   const doubted = new Map([...facts.doubted, ...added.map((id) => [id, doubt] as const)]);
@@ -66,12 +67,12 @@ export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts
   return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
 }
 
-/** For a direct branch. A full list stands for all branches. */
+/** The id of the rescue that has cut off this direct branch, if any. A full list stands for all branches. */
 export function causeOfLoss({ lost }: BranchFacts, branch: TimelineId): string | undefined {
   return lost.get(branch) ?? (lost.size >= LOST_BRANCHES_MAX ? NO_RESCUE : undefined);
 }
 
-/** Where the record has left its history between two reads, because Neon has gone on with another. */
+/** The position at which the later baseline leaves the earlier one, if Neon has gone on with another history between the two. */
 export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined {
   const { replacedBytes, startLsn } = after;
   if (replacedBytes === undefined) return undefined;
@@ -81,8 +82,9 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * Where a log has left the record, if the pageserver may have taken it unseen. It stands at the log's end then. Or it has restarted
- * since the record was read, and is ahead: the disks of a later history can go back too.
+ * The position at which a log leaves the baseline, if the pageserver may have taken that log unseen. There are two signs of that.
+ * The pageserver stands at the log's end. Or it has restarted since the baseline was read, and is ahead of the log: the disks of
+ * a later history can go back too.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -98,7 +100,7 @@ export function forkOfPageserver(
 }
 
 /**
- * The first unseen election before a commit that was owed. It may have been held on old disks,
+ * The position of the first election before `owedLsn` that no operator has seen. That election may have been held on old disks,
  * and a pageserver that has restarted takes the WAL of either history.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
@@ -108,8 +110,8 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 }
 
 /**
- * A branch point was committed. Returns the record with the furthest one, if no member reaches that: nothing else shows a
- * rollback to after the operator's last read. The branches must have been listed before the members were read.
+ * Returns the baseline with the furthest branch point, if no member reaches that. A branch point was committed, and nothing else
+ * shows a rollback to a moment after the operator's last read. The branches must have been listed before the members were read.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,
@@ -119,7 +121,7 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // The record has the term of this compute already, and would take its WAL for the missing one.
+  // A streaming compute replaces the missing WAL. The baseline has its term already, so its WAL would pass for the missing one.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

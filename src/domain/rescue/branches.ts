@@ -21,11 +21,11 @@ export interface BranchLink {
   /** Whether the pageserver has the ancestor up to the branch point, and the operator has judged the ancestor. */
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
-  /** Set if a record names the branch or its ancestor as lost: the rescue that has cut it off. */
+  /** The id of the rescue that has cut the branch off, if any timeline's branch facts name it or its ancestor as lost. */
   readonly lostWith: string | undefined;
 }
 
-/** Undefined for a timeline whose ancestors are sound. Without `lostWith` it waits for that ancestor. */
+/** Why a branch cannot go on. With `lostWith` it is lost. Without, it waits until `ancestor` has the branch point again. */
 export interface Ancestry {
   readonly ancestor: TimelineId | undefined;
   readonly lostWith: string | undefined;
@@ -34,7 +34,10 @@ export interface Ancestry {
 /** A list of this length stands for all branches. */
 export const LOST_BRANCHES_MAX = 1_000;
 
-/** `storedWith` is what the branch has stored. It outlives the ancestor's object, and only that same rescue takes it back. */
+/**
+ * Undefined if all ancestors are sound. `storedWith` is the rescue that the branch has stored as the cause of its loss. That
+ * outlives the ancestor's object, and only the same rescue can take it back.
+ */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>
     lost !== undefined && (lost.ids.includes(branch) || lost.ids.length >= LOST_BRANCHES_MAX);
@@ -48,7 +51,7 @@ export function judgeAncestry(links: readonly BranchLink[], storedWith: string |
   return open === undefined ? undefined : { ancestor: open.ancestor, lostWith: undefined };
 }
 
-/** The branches that begin behind `lsn`. */
+/** The branches that begin after `lsn`. */
 export function branchesBeyond(pageserver: PageserverAnswer, lsn: Lsn) {
   return pageserver.kind === 'Position' ? (pageserver.branches ?? []).filter((branch) => branch.lsn > lsn) : [];
 }
@@ -63,7 +66,7 @@ export function lostBranchesAfter(
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
-  // One that the plan lacks, and that the pageserver reaches, is of the new history.
+  // A branch belongs to the new history if the plan does not list it, and the pageserver reaches its branch point.
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );
@@ -71,15 +74,15 @@ export function lostBranchesAfter(
 }
 
 /** The branch in which a person is advised to go on, where the timeline itself cannot. */
-export function successorOf({ timelineId }: TenantTimelineId, lsn: Lsn): string {
+export function advisedBranchOf({ timelineId }: TenantTimelineId, lsn: Lsn): string {
   return createHash('sha256')
     .update(`${timelineId} ${formatLsn(lsn)}`)
     .digest('hex')
     .slice(0, timelineId.length);
 }
 
-export function hasSuccessor(timeline: TenantTimelineId, pageserver: PageserverAnswer): boolean {
+export function hasAdvisedBranch(timeline: TenantTimelineId, pageserver: PageserverAnswer): boolean {
   if (pageserver.kind !== 'Position') return false;
-  const id = successorOf(timeline, pageserver.lowestLsn);
+  const id = advisedBranchOf(timeline, pageserver.lowestLsn);
   return pageserver.branches?.some(({ timelineId }) => timelineId === id) === true;
 }

@@ -23,7 +23,7 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
   return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
 }
 
-/** A crash would take the pageserver to before the survivor's start, or to where it can take another replica's history. */
+/** Whether a crash would take the pageserver to before the survivor's start, or to where it could take another replica's history. */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
   const { uploadedLsn, lowestLsn } = pageserver;
@@ -49,7 +49,7 @@ export function copySurvivor(input: RescueInput, rescue: SurvivorRescueIn<'Copyi
   return remove(input, bad);
 }
 
-/** A compute appends to a damaged replica too, but never sends the missing files. */
+/** Whether a compute is still sending WAL to the replica. A damaged one does not count: it gets new WAL, but never its missing files. */
 function isBeingRefilled({ memory, nowMs }: RescueInput, { id, state, status }: Replica): boolean {
   return status !== undefined && state !== 'Damaged' && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS;
 }
@@ -63,7 +63,10 @@ function copyFromQuorum(
   return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
 }
 
-/** Only its later generation keeps such a replica out of the witnesses' elections, and the ordinary plan would send them that. */
+/**
+ * Removes a replica that would win an election against the witnesses. Only its higher generation keeps it out of their elections,
+ * and the ordinary plan would give the witnesses that generation.
+ */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
     outranks(input, replica, witness) &&
@@ -72,11 +75,14 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
   return rival === undefined ? undefined : remove(input, rival);
 }
 
-/** A `restore` that is run by hand knows of no decision, so it repairs nothing while a peer has the history that was given up. */
+/**
+ * Has a person move away a replica with the history that was given up. A `restore` that is run by hand knows of no decision, so
+ * it repairs nothing while a peer has that history.
+ */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
   if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
-  // The record has only the last terms, and the witnesses have all.
+  // The witnesses' logs are compared too: they have all terms, and the baseline only the last ones.
   const isOther = (log: Log) =>
     relate(baseline, log).kind === 'Other' ||
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);
@@ -85,7 +91,7 @@ function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueSt
   return first === undefined || isRepairedNext || managed.includes(first.id) ? undefined : remove(input, first);
 }
 
-/** Another history that would win an election against the survivor's copies has to go before the first of them. */
+/** Whether the replica has another history that would win an election against the survivor. It has to go before the first copy. */
 function outranks({ baseline }: RescueInput, { status }: Replica, { status: survivor }: Replica): boolean {
   if (baseline === undefined || status === undefined || survivor === undefined) return false;
   return relate(baseline, status).kind === 'Other' && compareLogEnds(status, survivor) > 0;

@@ -7,7 +7,10 @@ import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from
 
 // What a person says about a rescue, and when nobody has to.
 
-/** The annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. The id binds the first two. */
+/**
+ * The parsed annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. The id is a
+ * hash that covers `timeline` and `keep`.
+ */
 export interface RescueDecision {
   readonly id: string;
   readonly order: RescueOrder;
@@ -26,7 +29,7 @@ const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
 
 const TERM_OF_PLAN = /^(timeline=[0-9a-f]+|keep=[0-9a-f]+\/[0-9a-f]+|gone=\d+(,\d+)*|delete-outdated)$/;
 
-/** The value that carries the plan out. */
+/** The value of the annotation that begins this plan. */
 export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
   return [
     `${id} timeline=${timelineId} keep=${formatLsn(keepLsn)}`,
@@ -48,7 +51,7 @@ export function parseDecision(text: string): RescueDecision {
   };
 }
 
-/** `cancel` counts in any company, because it gives nothing up. */
+/** `cancel` counts whatever other words there are, because it gives nothing up. */
 function orderOf(id: string, words: readonly string[]): RescueOrder {
   if ([id, ...words].includes('cancel')) return 'Cancel';
   const [order, another] = words.filter((word) => !TERM_OF_PLAN.test(word));
@@ -57,7 +60,7 @@ function orderOf(id: string, words: readonly string[]): RescueOrder {
   return order === undefined ? 'Begin' : (ORDERS.get(order) ?? 'Unclear');
 }
 
-/** Whether its author may want the rescue to stop. */
+/** Whether the author of the annotation may want the rescue to stop. */
 export function mayObject(decision: Pick<RescueDecision, 'order'> | undefined): boolean {
   return decision?.order === 'Cancel' || decision?.order === 'Unclear';
 }
@@ -78,7 +81,10 @@ export function judgeDecision(
   return plan.deletes.length === 0 || deletesOutdated ? 'Decided' : 'Open';
 }
 
-/** Whether going on gives up nothing that is known or likely to exist, and the disks have had the grace period to return. */
+/**
+ * Whether the rescue may begin without a person: it gives up nothing that is known or likely to exist, and the disks have had the
+ * grace period to return.
+ */
 export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = false): boolean {
   const { memory, observation, nowMs, replicas, policy, ancestry, decision } = input;
   return (
@@ -91,7 +97,7 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
     lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
-    // A pageserver that gets WAL without any replica here gets it from other safekeepers.
+    // The pageserver has to stand still. If it advances without any replica here, other safekeepers serve the timeline.
     (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
   );

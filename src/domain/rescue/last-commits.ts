@@ -2,8 +2,8 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { beginsLater } from '../history/history.ts';
 import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.ts';
 
-// "The last commits" in docs/internals/rescue.md. The record is always older than the loss, so a plan that keeps all of it may
-// still give commits up.
+// Whether commits may have followed the operator's last read ("The last commits" in docs/internals/rescue.md). The baseline is
+// always older than the loss, so a plan that keeps all of it may still give commits up.
 
 /** The last read of a quorum that nobody was writing to. */
 export interface Rest {
@@ -13,7 +13,7 @@ export interface Rest {
 }
 
 export interface Watch {
-  /** By this process: a stored time does not show that anybody has watched since. */
+  /** Only a read by this process counts: a stored time does not show that anybody has watched since. */
   readonly lastRead: Rest | undefined;
   /** Time in ms in which every timeline is read once. */
   readonly roundMs: number;
@@ -43,7 +43,10 @@ export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
   );
 }
 
-/** Whether the compute that wrote last has connected since the loss. A survivor proves nothing: it lists a dead compute for minutes. */
+/**
+ * Whether the compute that wrote last has connected since the loss. A survivor does not show that: it lists a dead compute for
+ * minutes.
+ */
 export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
   return replicas.some(

@@ -8,7 +8,7 @@ export interface PageserverPosition extends Ingested {
   readonly uploadedLsn: Lsn;
   /** Whether no shard would go back in a crash. */
   readonly isUploaded: boolean;
-  /** Postgres starts only where the previous record is known, or where a branch begins. */
+  /** Whether Postgres can start here. It can where the previous WAL record is known, or where a branch begins. */
   readonly isStartable: boolean;
   /** Major version. */
   readonly pgVersion: number;
@@ -19,6 +19,6 @@ export interface PageserverPosition extends Ingested {
 export type PageserverAnswer =
   | ({ readonly kind: 'Position' } & PageserverPosition)
   | { readonly kind: 'NotConfigured' }
-  /** Its tenant is attached, and does not list it. */
+  /** The tenant is attached, and does not list the timeline. */
   | { readonly kind: 'NoTimeline' }
   | { readonly kind: 'Unknown'; readonly problem: string };

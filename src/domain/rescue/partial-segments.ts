@@ -8,7 +8,7 @@ import type { Seed } from './seed.ts';
 
 /** What the name of a partial segment says of the log that it is from. */
 export interface UploadedLog {
-  /** Of its last record. */
+  /** The term that wrote its last WAL record. */
   readonly term: Term;
   readonly flushLsn: Lsn;
   readonly commitLsn: Lsn;
@@ -16,7 +16,7 @@ export interface UploadedLog {
 
 type Start = Pick<Seed, 'lsn' | 'term' | 'foreignTerm'>;
 
-/** Whether nothing in its name contradicts the record. */
+/** Whether nothing in the segment's name contradicts the baseline. */
 export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | undefined): boolean {
   // A relay names no writer, and has only copied another upload.
   if (log.term === INITIAL_TERM || log.term === seed.foreignTerm) return false;
@@ -24,13 +24,13 @@ export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | 
   const { terms, term, endLsn, rescue } = baseline;
   const ofRescue = rescue !== undefined && terms.length === 0 ? term : INITIAL_TERM;
   if (log.term < (terms.findLast(({ lsn }) => lsn <= seed.lsn)?.term ?? ofRescue)) return false;
-  // A later leader begins behind all that was committed, and an earlier one commits nothing where its successor has written.
+  // A later leader begins after all that was committed, and an earlier one commits nothing where the next leader has written.
   if (log.term > term) return log.flushLsn >= endLsn;
-  const successor = terms.find((each) => each.term > log.term);
-  return successor === undefined || minLsn(log.commitLsn, log.flushLsn) <= successor.lsn;
+  const next = terms.find((each) => each.term > log.term);
+  return next === undefined || minLsn(log.commitLsn, log.flushLsn) <= next.lsn;
 }
 
-/** How far it may be taken. A later leader may have replaced what it had not committed. */
+/** How far the segment's WAL may be used. Its uncommitted end counts only if no later leader is known, which may have replaced it. */
 export function soundEndOf(
   log: UploadedLog,
   others: readonly UploadedLog[],

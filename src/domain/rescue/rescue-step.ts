@@ -1,7 +1,7 @@
 import { answersOf } from '../observation.ts';
 import { INITIAL_TERM } from '../term.ts';
 import { append } from './append.ts';
-import { hasSuccessor } from './branches.ts';
+import { hasAdvisedBranch } from './branches.ts';
 import { copySurvivor, uploadBeforeCopy } from './copy-survivor.ts';
 import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
 import { presentOf } from './present.ts';
@@ -57,30 +57,33 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
   }
 }
 
-/** A member that was replaced since the decision never responds again. It takes a new decision to give that up. */
+/**
+ * Abandons a rescue that waits for a member which `spec.replace` has given up since. That member never responds again, and giving
+ * up its WAL takes a new decision.
+ */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
   return isInVain === true ? abandon(input, rescue) : step;
 }
 
-/** Most of many timelines have nothing to upload, and need not store that they would. */
+/** Begins in `Probing` if there is nothing to upload. In a mass loss that saves most timelines one write of their status. */
 export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
   const first = nextRescueStep(input, begun);
   return first?.kind === 'SaveState' && first.rescue.phase === 'Probing' ? first.rescue : begun;
 }
 
-/** Whether a person has given up a timeline that cannot go on: in so many words, or by creating the branch that was advised. */
+/** Whether a person has given up a timeline that cannot go on: by the order `retire`, or by creating the branch that was advised. */
 export function isGivenUp(input: RescueInput, id: string, refusal: RescueRefusal | undefined): boolean {
   const { decision, timeline, pageserver } = input;
   if (decision?.order === 'Retire' && decision.id === id) return mayRetire(refusal);
-  return FINAL.has(refusal) && hasSuccessor(timeline, pageserver);
+  return FINAL.has(refusal) && hasAdvisedBranch(timeline, pageserver);
 }
 
 export function mayRetire(refusal: RescueRefusal | undefined): boolean {
   return FINAL.has(refusal) || refusal === 'NotOnPageserver';
 }
 
-/** A compute may reach the safekeepers long after the others, if it caches their addresses. */
+/** Resumes a finished rescue when a compute shows itself. One that caches the safekeepers' addresses may reach them much later. */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
     ? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed, startedMs: input.wallTimeMs })
@@ -100,7 +103,7 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const { pageserver, decision, ancestry } = input;
   if (!isUnderWay(rescue)) return undefined;
   const isCancelled = decision?.order === 'Cancel' && decision.id === rescue.id && mayCancel(rescue);
-  // The decision knew nothing of a second history.
+  // A conflict overrules the decision, which knew nothing of a second history.
   const isOverruled = input.baseline?.conflict !== undefined;
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
@@ -108,7 +111,10 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   return ancestry !== undefined && isUploading ? { kind: 'Wait', on: 'Ancestor' } : undefined;
 }
 
-/** An operator that has just started waits once more for the end of a replay, before it goes on with the upload. */
+/**
+ * Puts `checkpoint_timeout` back before any step that does not belong to an upload. A wait for the replay belongs to one: an
+ * operator that has just started repeats that wait before it goes on with the upload.
+ */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =
     step?.kind === 'ForceUpload' || (step?.kind === 'Wait' && ['Pageserver', 'Replay'].includes(step.on));
@@ -116,7 +122,7 @@ function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefine
   return stays ? undefined : { kind: 'ResetCheckpointTimeout' };
 }
 
-/** Without this rescue its tombstones would pass for the timeline's deletion. */
+/** Has a person clear the rescue's tombstones before it is abandoned. Afterwards they would pass for the timeline's deletion. */
 function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   if (step?.kind !== 'SaveState' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline')
     return undefined;

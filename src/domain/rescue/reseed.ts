@@ -40,13 +40,16 @@ interface Holder {
 
 /** After this time a pageserver with the default `compaction_period` has flushed what it ever will. */
 export const FLUSH_MS_MAX = 25_000;
-/** Dropping records takes all timelines of the tenant back, so each first gets time to store that it agrees. */
+/**
+ * The wait before WAL records without data are dropped. That takes all timelines of the tenant back, so each first gets time to
+ * store that it agrees.
+ */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
-/** The last record in remote storage is cut off. A pageserver that stops further from the end may only be slow. */
+/** A pageserver that stops this close to the end of remote WAL has met a record that is cut off. Further away it may only be slow. */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
-/** What is known of a pod may be that of its predecessor for so long. */
+/** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
 const POD_AGE_MAX_MS = 15_000;
 
 /** The pageserver uploads its position, which is at least what the decision keeps. */
@@ -64,7 +67,7 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   );
 });
 
-/** The pageserver takes the WAL of a replica that is not copied. The record proves that WAL to be committed. */
+/** The pageserver takes the WAL of a replica that is not copied. The baseline proves that this WAL was committed. */
 export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
   const source = sourceOf(scene);
@@ -73,7 +76,7 @@ export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   return source.status.commitLsn < lsn ? { kind: 'SetCommit', id: source.id, lsn } : { kind: 'Wait', on: 'Ingest' };
 });
 
-/** One member gets a seed, and looks for later WAL in remote storage: its `restore` for all of it, its safekeeper for whole segments. */
+/** One member gets a seed, and looks for later WAL in remote storage. Its `restore` finds all segments, its safekeeper only whole ones. */
 export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first) => {
   const { input, rescue, seed } = scene;
   const { remoteLsn } = input;
@@ -85,7 +88,7 @@ export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first)
     : enter(input, rescue, { phase: 'Seeding', remoteLsn, isReplayed: true });
 });
 
-/** The relay stays until the pageserver has uploaded what it took, because a crash would lose that again. */
+/** The pageserver reads remote WAL through a relay. The relay stays until that WAL is uploaded, because a crash would lose it again. */
 export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, relay) => {
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
@@ -132,7 +135,7 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
 
-/** Before each of these phases: all is read, and the plan is still the best one. */
+/** Wraps each of these phases. Its step is taken only if the pageserver and all members have responded, and the plan is still the best. */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
   return (input: RescueInput, rescue: Current): RescueStep => {
     const { pageserver: position, observation, membership } = input;
@@ -153,8 +156,9 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
 }
 
 /**
- * A waiting compute is elected by any majority. So replicas go first, which would make one with the first seed. Next is the
- * furthest snapshot under a seal, which `restore` then puts back while no other member can vote. Then come the disks that may hide one.
+ * The order in which members get seeds. A waiting compute is elected by any majority, so replicas that could form one with the
+ * first seed are replaced first. Next is the member whose seal hides the furthest snapshot, which `restore` then puts back while
+ * no other member can vote. Then come the disks that may hide a snapshot.
  */
 function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
@@ -165,7 +169,10 @@ function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   );
 }
 
-/** Before each phase that plants seeds. One replica is no majority, so no compute starts while only `first` has one. */
+/**
+ * Wraps each phase that plants seeds, and chooses the member that gets the first. One replica is no majority, so no compute
+ * starts while only `first` has a seed.
+ */
 function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
   return phase<Current>((scene) => {
     const { input, rescue, present, seed } = scene;
@@ -174,14 +181,17 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
     const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
     const able = readers.length > 0 ? readers : candidates;
-    // A source would make a majority with another member's seed.
+    // The source is preferred, because its replica would form a majority with another member's seed.
     const source = able.find(({ id }) => id === rescue.source);
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
     return first === undefined ? abandon(input, rescue) : step(scene, first);
   });
 }
 
-/** A compute was elected on the seeds. Only the rescue can undo its exclusions. */
+/**
+ * Goes on to `Resuming` if a compute was elected on the seeds. Excluded members get their seeds first, because only the rescue
+ * can undo its exclusions.
+ */
 function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
   if (
@@ -193,15 +203,19 @@ function followCompute(scene: Scene): RescueStep | undefined {
   return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
 }
 
-/** If the pageserver has uploaded nothing, the seeds begin where the old replicas do. Only terms and the record tell them apart. */
+/**
+ * Whether the replica is an old one, and no seed that a compute has written to. If the pageserver has uploaded nothing, both
+ * begin at the same position, and only their terms and the baseline tell them apart.
+ */
 function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
   return hasWal(status) && status.lastLogTerm <= rescue.term && relate(baseline, status).kind !== 'Other';
 }
 
 /**
- * A replica has more than the plan knew. A snapshot that `restore` has put back from quarantine becomes the source: that gives up
- * nothing more. If a complete disk has come back, or a compute has refilled a replica, there is a better plan.
+ * Handles a replica that has more WAL than the plan knew. A snapshot that `restore` has put back from quarantine becomes the
+ * source, which gives up nothing more. If a complete disk has come back, or a compute has refilled a replica, the rescue is
+ * abandoned for a better plan.
  */
 function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
@@ -220,7 +234,8 @@ function followNewWal(scene: Scene): RescueStep | undefined {
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
     reachesPageserver(status, position);
-  // No relay replaces a replica that is ahead of the pageserver, and beside one it could elect a compute.
+  // A replica that is ahead of the pageserver feeds it first. No relay may replace such a replica, and together the two could
+  // elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
     isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
@@ -255,8 +270,9 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Outdated replicas that stay in a majority could elect a compute. Nor must one find a place for an empty replica: it could be
- * elected beside the relay, or when a borrowed generation has restarted its walproposer.
+ * Removes outdated replicas, and excludes members without a replica, so that no compute is elected too early. A majority of
+ * outdated replicas could elect one. And a compute would create an empty replica on an open member, and could then be elected
+ * together with the relay, or after a borrowed generation has restarted its walproposer.
  */
 function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -276,7 +292,10 @@ function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean 
   return phase === 'Probing' && readsPartialSegments;
 }
 
-/** Undefined when `restore` has found nothing, or is not to look. It plants a relay if it finds WAL, and nothing if it fails. */
+/**
+ * Has `restore` look for partial segments. It plants a relay if it finds WAL, a seed if it finds none, and nothing if it fails.
+ * Undefined when it has found none, or is not to look.
+ */
 function probeByRestore(
   { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
   { id, status }: Present,
@@ -308,7 +327,10 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
   return replicas.find(({ id, status }) => id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn);
 }
 
-/** Whole segments name no term. Another history that has filled the pageserver's segment has also overwritten its upload. */
+/**
+ * Whether remote storage may have another history. Whole segments name no term, and a history that has filled the pageserver's
+ * segment has also overwritten the upload of that segment.
+ */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline, input.lastCommit)) return true;
   return hasFilledSegment(replicas, rescue.foreignTerm, position.lowestLsn);
@@ -321,9 +343,10 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // A source would send the dropped records again.
+  // The pageserver never uploads WAL records without data, and a source would send them again if they were dropped. So the source
+  // is copied instead, or the records are kept.
   const source = sourceOf(scene);
-  // Only a seed gets past a tombstone.
+  // No copy is possible after an exclusion, because only a seed gets past a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   if (source?.status.flushLsn === rescue.keepLsn && mayCopy && (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn)
     return copyInstead(rescue, source.id);
@@ -350,7 +373,7 @@ function hasReplayEnded(
   return leftBytes <= 0n || input.isNextRecordCut === true || hasStopped;
 }
 
-/** Undefined when the member has the seed, or there is none. */
+/** The next step towards a seed on this member. Undefined when it has the seed, or there is no such member. */
 function plant(scene: Scene, member: Present | undefined): RescueStep | undefined {
   if (member === undefined) return undefined;
   const { input, rescue, seed } = scene;

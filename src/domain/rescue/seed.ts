@@ -9,13 +9,13 @@ import { INITIAL_TERM, type Term } from '../term.ts';
 
 export interface Seed {
   readonly lsn: Lsn;
-  /** Makes it a relay: it claims the WAL up to here, and its safekeeper serves that from remote storage. */
+  /** If set, the seed is a relay: it claims the WAL up to here, and its safekeeper serves that WAL from remote storage. */
   readonly relayUntilLsn: Lsn | undefined;
   /** `restore` lists remote storage first, and plants a relay instead if it finds later WAL there. */
   readonly isProbe?: boolean | undefined;
-  /** Of the compute that has written last, as far as that is known. The seed names it as its writer, and no higher one. */
+  /** The term of the compute that wrote last, as far as that is known. The seed names it as its writer, and has no higher term. */
   readonly term: Term;
-  /** Of a compute that has started on outdated replicas, and written another history there. */
+  /** The term of a compute that has started on outdated replicas, and written another history there. */
   readonly foreignTerm: Term | undefined;
   readonly membership: Membership;
   /** Major version. */
@@ -24,13 +24,13 @@ export interface Seed {
   readonly gone: readonly SafekeeperId[];
 }
 
-/** What a safekeeper needs to create it. The first compute that comes tells it the id of its Postgres. */
+/** What a safekeeper needs to create the seed. The system id stays 0 until the first compute connects and tells it. */
 export function seedSettings({ lsn, relayUntilLsn, membership, pgVersion }: Seed) {
   const server = { pgVersion: pgVersion * 10_000, systemId: 0n, walSegmentSize: SEGMENT_BYTES };
   return { membership, server, startLsn: lsn, commitLsn: relayUntilLsn ?? lsn };
 }
 
-/** A relay names no writer, so that nobody takes it for a replica with WAL. */
+/** The term that the seed names as its last writer. A relay names none, so that nobody takes it for a replica with WAL. */
 export function writerOf({ relayUntilLsn, term }: Seed): Term {
   return relayUntilLsn === undefined ? term : INITIAL_TERM;
 }
@@ -95,8 +95,9 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * Only a generation above 0 gets past a tombstone. A walproposer would adopt any members, and wait for them for ever. Without
- * members it restarts instead. The new members are only our mark.
+ * The configuration with which a seed gets past a tombstone, which only a generation above 0 does. It has no members: a
+ * walproposer would adopt them and wait for them for ever, whereas without members it restarts. `newMembers` only marks it as
+ * borrowed.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };
@@ -107,7 +108,7 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
   return (newMembers ?? members)[0]?.host === BORROWED_HOST;
 }
 
-/** A response during a rescue, whose exclusions are no deletions, and whose borrowed generations no configurations. */
+/** A safekeeper's response without the rescue's own traces: an exclusion is no deletion, and a borrowed generation no configuration. */
 export function withoutTrace(answer: Answer): Answer {
   if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
   if (answer.kind !== 'Status' || !isBorrowed(answer.status.membership)) return answer;

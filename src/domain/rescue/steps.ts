@@ -19,17 +19,17 @@ export type RescueWait =
   | 'Ingest';
 
 export type RescueStep =
-  /** Store this, before anything else is done. */
+  /** Stores the rescue's new state, before anything else is done. */
   | { readonly kind: 'SaveState'; readonly rescue: Rescue }
   | { readonly kind: 'Wait'; readonly on: RescueWait; readonly id?: SafekeeperId }
   | { readonly kind: 'Refuse'; readonly refusal: RescueRefusal }
-  /** Has the pageserver upload what it has in memory. It never uploads records without data, but can be made to drop them. */
+  /** Has the pageserver upload what it has in memory. It never uploads WAL records without data, but can be made to drop them. */
   | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
-  /** Undoes the setting for that. */
+  /** Puts back the tenant's `checkpoint_timeout`, which `ForceUpload` has changed. */
   | { readonly kind: 'ResetCheckpointTimeout' }
   /** Tells a replica that its WAL is committed up to `lsn`, so that the pageserver takes it. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
-  /** Writes and commits a record without data at `lsn`, as the leader of `term`. */
+  /** Writes and commits a WAL record without data at `lsn`, as the leader of `term`. */
   | {
       readonly kind: 'AppendRecord';
       readonly ids: readonly SafekeeperId[];
@@ -39,20 +39,24 @@ export type RescueStep =
     }
   /** The ordinary plan copies the survivor. */
   | { readonly kind: 'Copy' }
-  /** `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
+  /** Restarts the pod. Its `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
   | { readonly kind: 'Restart'; readonly id: SafekeeperId; readonly seed: Seed | undefined }
   /** The plan has promised to look for partial segments, and this member cannot. A person has to give them up. */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
-  /** The same has to be done by a person. */
+  /** A person has to move the replica's directory away, because no `restore` can. */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
   /** A person has to restart the safekeeper, which then forgets its tombstone. */
   | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
-  /** Leaves a tombstone, which keeps computes away. A member without a replica gets `seed` first, which fails on any directory. */
+  /**
+   * Deletes the replica and leaves a tombstone, which keeps computes away. A member without a replica gets `seed` first. That
+   * fails if the timeline has a directory there, so none is deleted unseen.
+   */
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Has a seed name the compute as its writer; `vote` is its term. `ResetGeneration` takes back, in the same write, the generation with
-   * which it has passed a tombstone: a vote from between the two would count later.
+   * Makes a seed name the compute's term as its last `writer`, and sets the seed's own term to `vote`. `ResetGeneration` also
+   * takes back the generation with which the seed has passed a tombstone. It does both in one write, because a vote between two
+   * writes would count later.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

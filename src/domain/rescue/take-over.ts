@@ -34,8 +34,9 @@ export const COMPUTE_RECONNECT_MS = 3_000;
 const RESUME_MS_MAX = 20_000;
 
 /**
- * Postgres panics when its walproposer is elected with a log that another one has written last. So every seed names it, and
- * only then the fence has it elected again. It sends all WAL from the seeds' position.
+ * Takes a running compute over: every seed names the compute's term as its last writer, and only then a fence has the compute
+ * elected again. In the other order Postgres would panic, because its walproposer would be elected with a log that another one
+ * has written last. The compute then sends all its WAL from the seeds' position.
  */
 export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   const news = learnWriter(input, rescue);
@@ -55,13 +56,16 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
 }
 
-/** A new compute is elected without a fence. Behind one it would pass for the old compute, which alone brings branch points back. */
+/**
+ * Delays the fence, so that a new compute is elected without one. After the fence it would pass for the old compute, which alone
+ * brings branch points back.
+ */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly = rescue.lostBranches.length > 0 && msInPhase(input, rescue) < COMPUTE_RECONNECT_MS;
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
-/** Seeds can be lost again before their fence. */
+/** Raises the seeds' term. It needs a majority of them, and seeds can be lost again before their fence. */
 function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Present[], highest: Term): RescueStep {
   const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
   const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
@@ -79,7 +83,7 @@ function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Prese
   return naming ?? enter(input, rescue, { phase: 'Resuming', isReplayed, compute: 'Fenced' });
 }
 
-/** A compute was elected on the seeds. */
+/** Waits for the WAL of a compute that was elected on the seeds, and judges whether that is the old compute. */
 function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
@@ -102,8 +106,9 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * What a compute has waived must not be in the way of the next one: a shard that was ahead of the seeds has to go on with its
- * WAL, and without any, Postgres has to start at the seeds.
+ * Ends the take-over, if the next compute could start. A running compute hides two obstacles to that. A shard that was ahead of
+ * the seeds must have advanced with this compute's WAL. And if the compute has written none, Postgres must be able to start at
+ * the seeds.
  */
 function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | undefined): RescueStep {
   const { pageserver } = input;
@@ -116,14 +121,15 @@ function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | u
   if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, compute);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // Another writer would end a compute whose cache may have the newest rows.
+  // The rescue writes no WAL record while a compute is connected. That would end the compute, whose cache may have the newest
+  // rows.
   const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
     : enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
 }
 
-/** Ends a rescue with seeds. Branches behind them are lost, unless the old compute has brought their history back. */
+/** Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their history back. */
 export function finish(
   input: RescueInput,
   rescue: PageserverRescueIn<'Resuming' | 'Appending'>,
@@ -139,8 +145,8 @@ export function finish(
 }
 
 /**
- * Undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver. Lost seeds may have had
- * commits, so that loss needs a new decision.
+ * Undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver. Otherwise the rescue
+ * waits for a silent member, or is abandoned: lost seeds may have had commits, so their loss needs a new decision.
  */
 export function requireQuorum(input: RescueInput, rescue: PageserverRescue): RescueStep | undefined {
   const { members, ingested } = input;
@@ -163,7 +169,7 @@ export function seededOf({ observation, members }: RescueInput, { lsn }: Pageser
   return answersOf(observation).filter(({ id, status }) => members.all.includes(id) && status.timelineStartLsn >= lsn);
 }
 
-/** What the replicas say of the compute that has written last. It is stored before they are replaced. */
+/** What the replicas show of the compute that wrote last; undefined if nothing is new. It is stored before they are replaced. */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
@@ -177,11 +183,13 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...realTermsOf(input.baseline),
   ];
-  // A foreign compute can win the seeds' term on the old replicas. It would then take them for its own log, and send its history.
+  // The seeds never name the term of a foreign compute, which can win that term on the old replicas. It would then take the seeds
+  // for its own log, and send its history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // A vote counts only for want of a history: a walproposer that has restarted asks for one in a term that it never wins.
+  // The term of a vote counts only if no replica has had the compute's term history. A walproposer that has restarted asks for
+  // votes in a term that it never wins.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
@@ -198,7 +206,10 @@ export function findCompute({ observation }: RescueInput, { lsn }: PageserverRes
   return met.map(({ term }) => term).reduce(maxTerm);
 }
 
-/** Between its greeting and its election, a new compute looks like the old one. But it needs a majority, and then gets further. */
+/**
+ * Whether a new compute may be in the middle of its election. Until that ends it looks like the old compute. But beside a
+ * majority of seeds it is elected within seconds, and the old one is not.
+ */
 function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;
   const ids = seededOf(input, rescue).map(({ id }) => id);
@@ -206,7 +217,10 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   return areMajority(ids, members.sets) && ages.some((ageMs) => ageMs < COMPUTE_RECONNECT_MS);
 }
 
-/** Undefined when the seed names the writer. One that completes a majority first gets time for an election, whose result must stay. */
+/**
+ * Makes the seed name the writer; undefined if it does already. A seed that completes a majority first waits for a possible
+ * election, whose result must not be overwritten.
+ */
 export function nameWriter(
   input: RescueInput,
   { lsn, term }: PageserverRescue,

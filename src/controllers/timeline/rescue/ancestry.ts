@@ -47,8 +47,8 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the timeline may be built on WAL that its tenant has given up, which only the pageserver can say. Of a timeline that
- * `isNew` the last list may know nothing.
+ * Whether the timeline may be built on WAL that its tenant has given up, which only the pageserver can say. If the timeline
+ * `isNew`, the pageserver's last list may be older than the timeline.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -60,7 +60,7 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
   return positions.read(timeline)?.answer.kind !== 'NoTimeline' || isNew;
 }
 
-/** The part of the verdict that branches read. They are reconciled when it says that they are lost. */
+/** Returns the part of the verdict that branches read, and has them reconciled when it says that they are lost. */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,
   entry: RescueEntry | undefined,
@@ -97,7 +97,7 @@ export function withDescendants(
   return [...all];
 }
 
-/** Changes the facts of one of the tenant's timelines, and has the other branches judged again that this concerns. */
+/** Changes the branch facts of one of the tenant's timelines, and has each other branch that this concerns judged again. */
 export function learnBranchFacts(
   { cluster, timeline, clock }: ReconcileContext,
   owner: TimelineRecord,

@@ -19,7 +19,8 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // The id fits no later doubt, so the annotation also counts for an operator that finds an older ledger.
+  // The annotation is never marked as handled, because its id fits no later doubt. So it also counts for an operator that finds
+  // an older ledger.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -36,7 +37,10 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   return { kind: 'Observing', message: 'The decision about its branch point is carried out.' };
 }
 
-/** An ancestor that no safekeeper has listed has no record to note its loss, so its branch keeps the doubt. */
+/**
+ * Puts a branch in doubt whose ancestor no safekeeper has listed. Nothing is stored for such an ancestor, so the branch stores
+ * the doubt.
+ */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
   const ancestor = findShortAncestor(context);
@@ -51,7 +55,7 @@ function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   };
 }
 
-/** The ancestor without a record that ends before its branch point on the pageserver. */
+/** An ancestor that the operator does not track, and that ends before the branch point on the pageserver. */
 function findShortAncestor({ cluster, timeline }: ReconcileContext): TenantTimelineId | undefined {
   const positions = cluster.pageservers?.positions;
   let point = positions?.ancestorOf(timeline);

@@ -31,7 +31,7 @@ import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 /** In these phases the rescue's own seeds look like a timeline that has begun again. */
 const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
 
-/** `before` is the record that the reconcile began with. */
+/** `before` is the baseline that the reconcile began with. */
 export function learnLostBranches(observed: Observed, acted: Acted, before: Baseline | undefined): void {
   const { record, clock } = observed;
   const known = record.branches;
@@ -56,7 +56,7 @@ function isDeleted({ cluster, timeline: { tenantId } }: Observed, timelineId: Ti
   );
 }
 
-/** Branches that begin behind the pageserver's position, and were not given up. */
+/** Branches that begin after the pageserver's position, and were not given up. */
 function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
   if (ingested?.branches === undefined) return [];
   return ingested.branches.filter(
@@ -64,7 +64,10 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
   );
 }
 
-/** While a member does not respond, the others can elect a compute that writes past a branch point. A rescue's plan lists those itself. */
+/**
+ * Stores the furthest branch point as the baseline's `owedLsn`. While a member does not respond, the others can elect a compute
+ * that writes past that point. A rescue needs no such note, because its plan lists the branches.
+ */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
   const points = branchesAhead(observed).map(({ lsn }) => lsn);
@@ -77,7 +80,7 @@ export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: 
   cluster.enqueue(record, 'user');
 }
 
-/** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
+/** Whether a timeline that seems complete lacks a branch point. If so, that goes into its baseline for the next reconcile. */
 export function learnMissingBranchPoint(observed: Observed, { planned }: Acted): boolean {
   const { record } = observed;
   const missing = branchesAhead(observed);
@@ -92,15 +95,15 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
   return true;
 }
 
-/** The position behind which this reconcile has given WAL up, or found it replaced. */
+/** The position after which this reconcile has given WAL up, or found it replaced. */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // A list from pageservers that are named much later would have the branches of the new history.
+  // Without pageservers no cut is stored. If they are named much later, their list has the branches of the new history.
   if (observed.cluster.pageservers === undefined) return undefined;
   // After each crash the pageserver may have taken either of two histories, whichever it has now.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return (
-    cutBeforeRecord(acted, before) ??
+    cutBeforeBaseline(acted, before) ??
     cutByPerson(observed, acted, before) ??
     cutByNeon(observed, acted, before) ??
     possibleCut(observed, acted, before)
@@ -117,22 +120,22 @@ function possibleCut(
   return electionBeforeOwed(before, planned.baseline, cluster.pageservers?.positions.ingested(timeline)?.startedMs);
 }
 
-/** Where the timeline has begun again before its first record, once an old disk shows that. */
-function cutBeforeRecord({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
+/** Where the timeline has begun again before its first baseline was stored, once an old disk shows that. */
+function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
     return undefined;
   const isShown = replicas.some(({ status }) => status !== undefined && beginsEarlier(status, baseline));
   return isShown && (before ?? baseline).startLsn === baseline.startLsn ? baseline.startLsn : undefined;
 }
 
-/** The end of what a person has chosen to keep, unless a rescue's plan has listed the branches behind it. */
+/** The end of what a person has chosen to keep, unless a rescue's plan has listed the branches after it. */
 function cutByPerson(
   { rescue, record }: Observed,
   { planned, rescuing }: Acted,
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // The same plan comes again until the pod restarts.
+  // Only the first time counts: the same plan comes again until the pod restarts.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -170,7 +173,7 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // The plan's branch points may lie behind the end of the record, which a new compute then does not contradict.
+  // The plan's branch points may lie after the end of the baseline, which a new compute then does not contradict.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -181,7 +184,7 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
   return started === undefined ? Infinity : Date.parse(started);
 }
 
-/** With what the timeline's last rescue says. A lost branch names itself, because Neon can detach it from its ancestor. */
+/** Adds the result of the timeline's last rescue. A lost branch also lists itself, because Neon can detach it from its ancestor. */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
   const [lostWith, wasLostWith] = [lostWithOf(entry), known.lost.get(timelineId)];
@@ -193,8 +196,8 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * A branch behind a cut is lost if it was seen before the new history reached it. The others are in doubt, up to the first list that
- * was read after the cut. Later ones are of the new history.
+ * Judges the branches that begin after a cut. One is lost if it was seen before the new history reached its branch point. The
+ * others are in doubt, up to the first list that was read after the cut. Later ones belong to the new history.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

@@ -7,7 +7,7 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks each `peer_horizon_lsn` that a rescue has given up. A `restore` without the operator's record would otherwise take all
+ * Marks each `peer_horizon_lsn` that a rescue has given up as void. A `restore` without the baseline would otherwise take all
  * replicas for hollow, and seal its own. The next reconcile repeats a request that has failed.
  */
 export async function voidOldHorizons(
@@ -30,7 +30,7 @@ export async function voidOldHorizons(
   }
 }
 
-/** Once the timeline has gone on, a horizon past its end may show a new loss. */
+/** Whether the timeline still ends where the rescue has left it. Once it has gone on, a horizon past its end may show a new loss. */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (
     rescue?.phase === 'Copying' || (rescue?.phase === 'Done' && baseline !== undefined && baseline.endLsn <= rescue.lsn)

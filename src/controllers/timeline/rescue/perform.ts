@@ -17,7 +17,7 @@ export type Change = Exclude<
   { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'CannotProbe' | 'MoveAway' | 'Reopen' }
 >;
 
-/** Each may be repeated. Returns what has to be stored; throws a Failure. */
+/** Performs a step, which may safely be repeated. Returns the rescue as it has to be stored; throws a Failure. */
 export async function perform(observed: Observed, rescue: Rescue, step: Change, signal: AbortSignal): Promise<Rescue> {
   const { timeline, observation } = observed;
   const clientOf = (id: SafekeeperId) => clientIn(observed, id);
@@ -44,7 +44,8 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // The tombstone refuses the generation of the exclusion, and an exclusion cannot have a lower one than the replica.
+      // The replica's generation is reset first. A tombstone refuses every generation up to that of the exclusion, and an
+      // exclusion cannot have a lower one than the replica.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -74,7 +75,10 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
   }
 }
 
-/** The value to put back is stored before it is changed. While another timeline has changed it, that one puts it back. */
+/**
+ * Forces an upload by changing the tenant's `checkpoint_timeout`. The value to put back is stored first. If another timeline's
+ * rescue has changed the setting, that rescue puts it back.
+ */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;
   const uploads = uploadsOf(observed);
@@ -94,7 +98,7 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
   return rescue;
 }
 
-/** All store the record before any hears that it is committed. */
+/** All seeds store the WAL record before any hears that it is committed. */
 async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'AppendRecord' }>, signal: AbortSignal) {
   const { timeline, observation } = observed;
   const { ids, term, lsn: from, pgVersion } = step;

@@ -43,13 +43,13 @@ interface Offer {
 }
 
 const POLL_MS = 1_000;
-/** Of many rescues 50 a second are looked at while they wait. */
+/** Time between two looks at a waiting rescue, for each tracked timeline. So at most 50 rescues a second are looked at. */
 const POLL_MS_EACH = 20;
-/** Fewer while they wait for a restart, because the scans notice that. */
+/** The same while they wait for a restart. It is longer, because the scans notice a restart. */
 const RESTART_POLL_MS_EACH = 100;
 /** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
 const PHASE_MS_MAX = 3 * 60_000;
-/** The same for one that keeps going back to earlier phases. */
+/** The same limit for a whole rescue, which may keep going back to earlier phases. */
 const RESCUE_MS_MAX = 15 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
@@ -63,7 +63,7 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // It offers one command, also where force-donor could copy the survivor.
+  // The status offers only the rescue, also where force-donor could copy the survivor.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -77,7 +77,7 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   };
 }
 
-/** `decided` is the entry of its plan. */
+/** The result of a reconcile in which the rescue has taken a step. `decided` is the entry of its plan. */
 export function inProgress(
   observed: Observed,
   ordinary: Planned,
@@ -117,7 +117,7 @@ export function inProgress(
   };
 }
 
-/** The decision ends a conflict, with the history that its plan has proposed. */
+/** The baseline that begins with this phase. If there was a conflict, the decision ends it with the history that its plan has proposed. */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
   return baselineAfter(input, rescue) ?? (isChosen ? input.baseline : undefined);
@@ -164,8 +164,8 @@ export function retired(
 }
 
 /**
- * Set for a branch that a rescue has cut off, however sound its own replicas are, and for a retired timeline until it is deleted or
- * the reason is gone.
+ * The result for a timeline that is retired; undefined for any other. A branch that a rescue has cut off is retired however sound
+ * its own replicas are. A timeline stays retired until it is deleted, or the reason is gone.
  */
 export function keepRetired(observed: Observed, ordinary: Planned, ancestry: Ancestry | undefined): Acted | undefined {
   const { cluster, timeline, status } = observed;
@@ -215,7 +215,7 @@ function isOverdue(input: RescueInput, rescue: Rescue): boolean {
   return isUnderWay(rescue) && (msInPhase(input, rescue) >= PHASE_MS_MAX || ageMs >= RESCUE_MS_MAX);
 }
 
-/** A branch that waits for its ancestor must not hold back the restarts of that one. */
+/** Whether other rescues should hold their restarts for this one. A branch that waits for its ancestor must not delay that ancestor. */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');
   return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Finalizing', 'Seeding'].includes(phase);

@@ -92,7 +92,7 @@ export class Rescuer {
       return withResult(observed, acted);
     const reading = readPageserver(observed);
     const answer = reading?.answer;
-    // The position has to be older than the replicas' reads.
+    // No plan is made from a position of the pageserver that is newer than the replicas' reads. They are read again first.
     const isNewer = answer?.kind === 'Position' && answer.highestLsn > (observed.ingested ?? answer).highestLsn;
     if (isNewer) cluster.enqueue(record, 'user');
     if (reading === undefined || isNewer) return { ...acted, rescuing: { entry: status.rescue } };
@@ -108,7 +108,7 @@ export class Rescuer {
     signal: AbortSignal,
   ): Promise<Acted> {
     const { object } = observed;
-    // The times are read for a plan, and can change it.
+    // The plan is made twice: the times of commits are read for a draft, and can change it.
     const draft = judgePlan(observed, gathered, isFresh).plan;
     const times = await findTimes(observed, gathered, draft, signal);
     const input = { ...gathered, lastCommit: lastCommitOf({ ...planEntry(draft), times }) ?? gathered.lastCommit };
@@ -174,12 +174,12 @@ export class Rescuer {
   }
 }
 
-/** While the ordinary plan copies, that says what is in the way. */
+/** Clears the rescue's own problem during `Copying`. The ordinary plan copies then, and says what is in the way. */
 function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefined {
   return entry?.phase === 'Copying' ? { ...entry, problem: undefined, ...NO_COMMAND } : entry;
 }
 
-/** An objection holds for as long as it is on the object, also one that Git has restored. */
+/** An objection in the annotation stops `autoRescue` for as long as it is on the object, also if Git has restored it. */
 function allowsAutoRescue({ cluster, object }: Observed): boolean {
   const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   return cluster.spec.pageservers?.autoRescue === true && !mayObject(written);
@@ -197,7 +197,10 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
     : { plan, verdict, handled: undefined };
 }
 
-/** Once the record knows of another history, it says which branches are lost. A plan also lists those that a crashed pageserver lacks for a moment. */
+/**
+ * The stored plan, as the next plan needs it. Once the baseline knows of another history, only branches that are stored as lost
+ * stay in it: a plan also lists those that a crashed pageserver lacks for a moment.
+ */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
   const { conflict, replacedBytes } = record.positions.baseline ?? {};
@@ -206,7 +209,7 @@ function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) 
   return { ...earlier, lostBranches: earlier.lostBranches.filter((id) => record.branches.lost.has(id)) };
 }
 
-/** With what only people read. */
+/** The plan's entry in the status, with the fields that explain it to a person. */
 function entryOf(
   observed: Observed,
   input: RescueInput,
@@ -226,7 +229,7 @@ function entryOf(
   };
 }
 
-/** What was changed for a moment is undone also during a pause, and a rescue can be cancelled then. */
+/** The step that a held rescue may take. Even during a pause it undoes its temporary changes, and can be cancelled. */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;
   if (veto === 'NotLeading') return held;
@@ -256,7 +259,8 @@ async function attempt(
         obstacle: { ...refusal, problem: `The missing record cannot be written: ${problem} ${refusal.problem}` },
       };
     }
-    // The rescue itself restarts safekeepers. One that stays away makes the phase late.
+    // An unreachable safekeeper is no problem yet, because the rescue itself restarts them. One that stays away makes the phase
+    // overdue.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
     const isInTheWay =

@@ -26,14 +26,20 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
   return lsn === INVALID_LSN ? undefined : lsn;
 }
 
-/** A report that is cut names the seals with a replica first. */
+/**
+ * Whether the pod may have a sealed snapshot that it does not report. A report that is cut short names the seals with a snapshot
+ * first.
+ */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};
   const isCut = count > timelines.length && endOf(pod, timelines.at(-1) ?? '') !== undefined;
   return pod?.hasRestore === false || (isCut && !timelines.includes(timelineId));
 }
 
-/** A volume goes back as a whole, so the named timelines suggest which disk is the later one. */
+/**
+ * Counts the timelines in which the pod's snapshot is ahead of the other's. A volume goes back as a whole, so that suggests which
+ * disk is the later one.
+ */
 function countLeads(pod: Pod, other: Pod): number {
   return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))
     .length;

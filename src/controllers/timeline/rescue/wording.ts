@@ -8,7 +8,7 @@ import type { ReplicaStatus } from '../../../domain/observation.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
-import { successorOf } from '../../../domain/rescue/branches.ts';
+import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep, RescueWait } from '../../../domain/rescue/steps.ts';
@@ -283,7 +283,7 @@ function describePhase(rescue: Rescue): string {
 function createBranch(observed: Observed, { pageserver }: RescueInput): Action {
   const { timelineId } = observed.timeline;
   const at = pageserver.kind === 'Position' ? formatLsn(pageserver.lowestLsn) : 'LSN';
-  const id = pageserver.kind === 'Position' ? successorOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
+  const id = pageserver.kind === 'Position' ? advisedBranchOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
   return toPageserver(observed, 'POST', 'timeline', {
     new_timeline_id: id,
     ancestor_timeline_id: timelineId,
