@@ -1,12 +1,14 @@
-import { gunzipSync, gzipSync } from 'node:zlib';
+import { constants, gunzipSync, gzipSync } from 'node:zlib';
 import * as z from 'zod';
 import type { MemberFacts } from '../domain/replicas/timeline-facts.ts';
 import { memberFactsEntry, memberFactsSchema, parseMemberFacts } from './cluster-records.ts';
 import { TIMELINE_FORM } from './fields.ts';
 
-// The record of every timeline, in ConfigMaps that the operator writes and `restore` mounts ("The ledger" in
-// docs/reference/inventory.md). A page is gzipped text: a header in JSON, then a line for each timeline. Pods outlive upgrades, so
-// only add optional fields.
+// The ledger: the members, baseline and positions of every timeline, in ConfigMaps that the operator writes and `restore` mounts
+// ("The ledger" in docs/reference/inventory.md). A *page* is one cluster's file in one of them. Page 0 is the *journal*, with the
+// latest changes. The other pages are *shards*, each with a sixteenth of the timelines.
+//
+// A page is gzipped text: a header in JSON, then a line for each timeline. Pods outlive upgrades, so only add optional fields.
 
 export interface LedgerEntry {
   readonly memberFacts: MemberFacts;
@@ -17,13 +19,13 @@ export interface LedgerEntry {
 export interface Page {
   /** A backup tool may copy ConfigMaps to another namespace, whose safekeepers have a history of their own. */
   readonly namespace: string;
-  /** The other pages that belong to a journal. */
+  /** In a journal: the shards that count. Any other is a leftover. */
   readonly shards: readonly number[];
   /** By `tenant/timeline`. Undefined cancels the entry of a shard. */
   readonly entries: ReadonlyMap<string, LedgerEntry | undefined>;
 }
 
-/** The page with the latest changes, which overrule the shards. A small cluster has no other. */
+/** Its entries overrule those of the shards. A small cluster has no other page. */
 export const JOURNAL = 0;
 /** Pods and RBAC name each ConfigMap, so this is fixed. */
 export const SHARD_COUNT = 16;
@@ -67,7 +69,8 @@ export function encodePage({ namespace, shards, entries }: Page): Buffer {
     return `${key} ${indexes.get(entry.memberFacts)} ${entry.packed}`;
   });
   const header = JSON.stringify({ namespace, shards, facts: [...indexes.keys()].map(memberFactsEntry) });
-  return gzipSync(`${[header, ...lines.sort()].join('\n')}\n`, { level: 4 });
+  // Short matches in hexadecimal digits cost more than they save.
+  return gzipSync(`${[header, ...lines.sort()].join('\n')}\n`, { level: 4, strategy: constants.Z_FILTERED });
 }
 
 /** Undefined for anything but a whole page. */

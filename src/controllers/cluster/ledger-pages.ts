@@ -15,10 +15,18 @@ export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergeP
 const annotations = { 'reloader.stakater.com/ignore': 'true' };
 
 export function configMapPages(client: LedgerClient, namespace: string, clusterUid: string): PageStore {
+  let isJournalShared = false;
+  const noteSharing = (page: number, files: object = {}) => {
+    if (page === JOURNAL) isJournalShared = Object.keys(files).some((file) => file !== fileName(clusterUid, page));
+  };
   return {
     namespace,
+    get isJournalShared() {
+      return isJournalShared;
+    },
     async read(page, signal) {
       const object = await unlessGone(client.get(CONFIG_MAPS, { namespace, name: configMapName(page) }, signal));
+      noteSharing(page, object?.binaryData);
       const value = object?.binaryData?.[fileName(clusterUid, page)];
       return value === undefined ? undefined : Buffer.from(value, 'base64');
     },
@@ -26,7 +34,9 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
       const at = { namespace, name: configMapName(page) };
       const binaryData = { [fileName(clusterUid, page)]: bytes.toString('base64') };
       const patch = { metadata: { annotations }, binaryData };
-      if ((await unlessGone(client.mergePatch(CONFIG_MAPS, at, patch, signal))) !== undefined) return;
+      const patched = await unlessGone(client.mergePatch(CONFIG_MAPS, at, patch, signal));
+      noteSharing(page, patched?.binaryData);
+      if (patched !== undefined) return;
       // RBAC can limit a creation to certain names only if it is an apply.
       const metadata = { ...at, annotations, labels: { [labels.managedBy]: 'safekeeper-operator' } };
       const fieldManager = `safekeeper-operator-${clusterUid}`;

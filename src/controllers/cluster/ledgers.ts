@@ -1,4 +1,4 @@
-import { configMapName } from '../../api/ledger.ts';
+import { configMapName, SHARD_COUNT } from '../../api/ledger.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline } from '../../base/deadline.ts';
@@ -98,7 +98,7 @@ export class Ledgers {
   async saveAll(signal: AbortSignal): Promise<void> {
     using deadline = startDeadline(LAST_SAVE_TIMEOUT_MS, 'the last write of the ledgers', signal);
     const ledgers = [...this.options.clusters.values()].flatMap((each) => this.writable(keyOf(each))?.ledger ?? []);
-    await Promise.allSettled(ledgers.filter(({ isBehind }) => isBehind).map((each) => each.save(deadline.signal)));
+    await Promise.allSettled(ledgers.filter(({ needsSave }) => needsSave).map((each) => each.save(deadline.signal)));
   }
 
   /** A refusal may pass, as when roles are being replaced. The first write would then destroy a ledger that was never read. */
@@ -114,11 +114,30 @@ export class Ledgers {
     const nowMs = this.options.clock.monotonicMs();
     if (open.checkedAtMs === undefined) await this.removeOrphans(key, signal);
     open.checkedAtMs ??= nowMs;
-    if (nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS) {
-      await open.ledger.check(signal);
+    const { ledger } = open;
+    const isCheckDue = nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS;
+    if (isCheckDue) {
+      await ledger.check(signal);
       open.checkedAtMs = nowMs;
     }
-    return open.ledger.isBehind ? WRITE_PAUSE_MS + SHARD_PAUSE_MS * (await open.ledger.save(signal)) : IDLE_PAUSE_MS;
+    if (ledger.needsSave) {
+      const foldCount = (await ledger.save(signal)) + (await this.compact(key, ledger, signal));
+      return WRITE_PAUSE_MS + SHARD_PAUSE_MS * Math.min(foldCount, SHARD_COUNT);
+    }
+    if (isCheckDue && ledger.isJournalShared) await this.compact(key, ledger, signal);
+    return IDLE_PAUSE_MS;
+  }
+
+  /** A failure is no problem of the cluster, because the journal still has every change. */
+  private async compact(key: ObjectKey, ledger: Ledger, signal: AbortSignal): Promise<number> {
+    try {
+      return await ledger.compact(signal);
+    } catch (error) {
+      if (signal.aborted || !(error instanceof Failure)) throw error;
+      const fields = { cluster: key, detail: describeError(error) };
+      this.options.log.warn(fields, 'A page of the ledger was not written. The first page keeps its timelines');
+      return 0;
+    }
   }
 
   private writable(key: ObjectKey): Open | undefined {

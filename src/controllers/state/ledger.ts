@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from '@node-rs/crc32';
 import {
   currentEntries,
@@ -10,21 +11,29 @@ import {
   SHARD_COUNT,
   standInForJournal,
 } from '../../api/ledger.ts';
-import type { TimelineRecord } from './record.ts';
+import { havePositionsChanged } from '../../api/packed-positions.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
 import { memoized, shared } from './shared.ts';
 import type { TimelineTable } from './table.ts';
 
 /** Where the pages of one cluster are stored. */
 export interface PageStore {
   readonly namespace: string;
+  /** Whether the journal's ConfigMap had the journal of another cluster too, when it was last read or written. */
+  readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
   write(page: number, bytes: Buffer, signal: AbortSignal): Promise<void>;
 }
 
-/** About 400 KiB, of the 1 MiB that a ConfigMap may have. */
+/** About 600 KiB, of the 1 MiB that a ConfigMap may have. */
 export const JOURNAL_ENTRIES_MAX = 4_000;
+/** A journal of this size is under 10 KiB, which is not worth a further ConfigMap. */
+export const SMALL_JOURNAL_ENTRIES = 50;
 
-/** Keeps a cluster's stored pages equal to its table. Changes go to the journal; a shard is written only to make room there. */
+/**
+ * Keeps a cluster's stored pages equal to its table. Every change goes to the journal, which is always written whole. Writing a shard
+ * takes its timelines out of the journal: that is a *fold*.
+ */
 export class Ledger {
   private readonly table: TimelineTable;
   private readonly store: PageStore;
@@ -33,6 +42,10 @@ export class Ledger {
   private readonly journal = new Set<string>();
   /** Of the pages as they were last read or written. */
   private readonly digests = new Map<number, string>();
+  /** By shard: how many of its entries the journal has repeated unchanged since its last fold. */
+  private readonly repeats = new Map<number, number>();
+  /** The timelines whose changes the last save has stored. */
+  private lastChanged: ReadonlySet<string> = new Set();
   private isJournalStored = true;
   private checkCount = 0;
 
@@ -42,8 +55,13 @@ export class Ledger {
     this.onDamage = onDamage;
   }
 
-  get isBehind(): boolean {
+  get needsSave(): boolean {
     return !this.isJournalStored || this.table.hasUnsaved;
+  }
+
+  /** Whether the writes of other clusters repeat this journal, also while this cluster is at rest. */
+  get isJournalShared(): boolean {
+    return this.store.isJournalShared;
   }
 
   /** Gives a new table what former operators have stored. */
@@ -56,52 +74,86 @@ export class Ledger {
   async check(signal: AbortSignal): Promise<void> {
     const [page, digest] = [...this.digests][this.checkCount++ % this.digests.size] ?? [];
     if (page !== undefined && digestOf(await this.store.read(page, signal)) !== digest)
-      await this.compare((key) => this.table.get(key), signal);
+      await this.compare(() => undefined, signal);
   }
 
   /** Returns the number of shards that it has written. The journal comes last, so an interruption loses nothing stored. */
   async save(signal: AbortSignal): Promise<number> {
-    for (const key of this.table.takeUnsaved()) this.journal.add(key);
+    this.lastChanged = this.table.takeUnsaved();
+    for (const key of this.lastChanged) this.journal.add(key);
     this.isJournalStored = false;
-    const folded = this.journal.size > JOURNAL_ENTRIES_MAX ? await this.fold(signal) : 0;
-    const shards = [...this.digests.keys()].filter((page) => page !== JOURNAL);
-    for (const key of this.journal)
-      if (this.entryOf(key) === undefined && !shards.includes(shardOf(key))) this.journal.delete(key);
-    await this.write(JOURNAL, [...this.journal], shards, signal);
-    this.isJournalStored = true;
-    return folded;
+    let foldCount = 0;
+    for (let room = JOURNAL_ENTRIES_MAX; ; room = Math.floor(this.journal.size / 2)) {
+      foldCount += await this.makeRoom(room, signal);
+      try {
+        await this.writeJournal(signal);
+        return foldCount;
+      } catch (error) {
+        // Entries differ in size, and the journals of other clusters share the ConfigMap. Only the API server knows what fits.
+        if (this.journal.size === 0 || !isTooLarge(error)) throw error;
+      }
+    }
   }
 
-  /** Writes the shards with the most changes, until the other changes fit the journal. */
-  private async fold(signal: AbortSignal): Promise<number> {
-    const all = byShard([...this.table.values()].map(({ name }) => name.key));
+  /**
+   * Call it after each write of the journal. It folds a shard once the repeats of its entries have cost as much as that fold, so
+   * folds at most double what is written. Nothing is lost if it fails. Returns the number of shards that it has written.
+   */
+  async compact(signal: AbortSignal): Promise<number> {
+    const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
+    this.lastChanged = new Set();
+    if (unchanged.length <= SMALL_JOURNAL_ENTRIES) return 0;
+    const shardSize = this.table.size / SHARD_COUNT;
+    const due: number[] = [];
+    for (const [shard, { length }] of byShard(unchanged)) {
+      const repeats = (this.repeats.get(shard) ?? 0) + length;
+      this.repeats.set(shard, repeats);
+      if (repeats >= shardSize) due.push(shard);
+    }
+    if (due.length === 0) return 0;
+    const all = byShard(this.table.entryKeys());
+    for (const shard of due) await this.fold(shard, all, signal);
+    return due.length;
+  }
+
+  /** Folds the shards with the most changes, until the journal has at most `room` entries. */
+  private async makeRoom(room: number, signal: AbortSignal): Promise<number> {
+    if (this.journal.size <= room) return 0;
+    const all = byShard(this.table.entryKeys());
     let count = 0;
-    for (const [shard, changed] of [...byShard(this.journal)].sort(([, a], [, b]) => b.length - a.length)) {
-      if (this.journal.size <= JOURNAL_ENTRIES_MAX) break;
-      await this.write(shard, all.get(shard) ?? [], [], signal);
-      for (const key of changed) this.journal.delete(key);
+    for (const [shard] of [...byShard(this.journal)].sort(([, a], [, b]) => b.length - a.length)) {
+      if (this.journal.size <= room) break;
+      await this.fold(shard, all, signal);
       count++;
     }
     return count;
   }
 
+  private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
+    // First, so that a shard that is refused is not tried again at once.
+    this.repeats.delete(shard);
+    await this.write(shard, all.get(shard) ?? [], [], signal);
+    for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);
+    this.isJournalStored = false;
+  }
+
+  private async writeJournal(signal: AbortSignal): Promise<void> {
+    const shards = [...this.digests.keys()].filter((page) => page !== JOURNAL);
+    for (const key of this.journal)
+      if (this.table.entryOf(key) === undefined && !shards.includes(shardOf(key))) this.journal.delete(key);
+    await this.write(JOURNAL, [...this.journal], shards, signal);
+    this.isJournalStored = true;
+  }
+
   private async write(page: number, keys: readonly string[], shards: number[], signal: AbortSignal): Promise<void> {
-    const entries = new Map(keys.map((key) => [key, this.entryOf(key)]));
+    const entries = new Map(keys.map((key) => [key, this.table.entryOf(key)]));
     const bytes = encodePage({ namespace: this.store.namespace, shards, entries });
     await this.store.write(page, bytes, signal);
     this.digests.set(page, digestOf(bytes));
   }
 
-  private entryOf(key: string): LedgerEntry | undefined {
-    const record = this.table.get(key);
-    return record?.wasSeen === true ? record : undefined;
-  }
-
   /** Reads all pages, one at a time, and puts every timeline into the journal that they lack or have wrong. */
-  private async compare(
-    recordFor: (key: string, entry: LedgerEntry) => TimelineRecord | undefined,
-    signal: AbortSignal,
-  ): Promise<void> {
+  private async compare(onEntry: (key: string, entry: LedgerEntry) => void, signal: AbortSignal): Promise<void> {
     const digests = new Map<number, string>();
     const damaged = new Set<number>();
     const read = async (number: number): Promise<Page | undefined> => {
@@ -112,24 +164,34 @@ export class Ledger {
       return page;
     };
     const journal = (await read(JOURNAL)) ?? standInForJournal(this.store.namespace, damaged.has(JOURNAL));
-    const [equal, differing] = [new Set<TimelineRecord>(), [] as string[]];
+    const [equal, differing] = [new Set<string>(), [] as string[]];
     const share = memoized(shared<LedgerEntry['memberFacts']>);
     for (const number of [JOURNAL, ...journal.shards]) {
       const page = number === JOURNAL ? journal : await read(number);
       for (const [key, { memberFacts, packed }] of page === undefined ? [] : currentEntries(page, journal)) {
         const entry = { memberFacts: share(memberFacts), packed };
-        const record = recordFor(key, entry);
-        if (record === undefined) differing.push(key);
-        else if (record.matches(entry)) equal.add(record);
+        onEntry(key, entry);
+        const known = this.table.entryOf(key);
+        if (known === undefined) differing.push(key);
+        else if (isSameEntry(known, entry)) equal.add(key);
       }
     }
-    for (const record of this.table.values()) if (record.wasSeen && !equal.has(record)) differing.push(record.name.key);
+    for (const key of this.table.entryKeys()) if (!equal.has(key)) differing.push(key);
     for (const key of [...journal.entries.keys(), ...differing]) this.journal.add(key);
     this.digests.clear();
     for (const [page, digest] of digests) this.digests.set(page, digest);
     this.isJournalStored = differing.length + damaged.size === 0 && journal.shards.every((shard) => digests.has(shard));
     for (const page of damaged) this.onDamage(page);
   }
+}
+
+function isSameEntry(one: LedgerEntry, other: LedgerEntry): boolean {
+  return !havePositionsChanged(one.packed, other.packed) && isDeepStrictEqual(one.memberFacts, other.memberFacts);
+}
+
+/** A ConfigMap of more than 1 MiB is invalid, and a request of more than 3 MiB is not even read. */
+function isTooLarge(error: unknown): boolean {
+  return error instanceof KubeApiError && (error.code === 413 || error.code === 422);
 }
 
 /** Part of the stored format: an entry in another shard would never be replaced. */

@@ -178,12 +178,21 @@ export class TimelineTable {
     else if (known?.delete(record) === true && known.size === 0) this.branchFactsByTenant.delete(tenantId);
   }
 
-  inherit(key: string, entry: LedgerEntry): TimelineRecord | undefined {
+  /** Takes an entry of the ledger, before the first scan. */
+  inherit(key: string, entry: LedgerEntry): void {
     const id = parseTimelineKey(key);
-    if (id === undefined) return undefined;
-    const record = this.add(id, true);
-    record.inherit(entry);
-    return record;
+    if (id !== undefined) this.add(id, true).inherit(entry);
+  }
+
+  /** What the ledger has to store of a timeline. */
+  entryOf(key: string): LedgerEntry | undefined {
+    const record = this.records.get(key);
+    return record?.wasSeen === true ? record : undefined;
+  }
+
+  /** The timelines that have such an entry. */
+  *entryKeys(): Generator<string> {
+    for (const [key, { wasSeen }] of this.records) if (wasSeen) yield key;
   }
 
   takeUnsaved(): ReadonlySet<string> {

@@ -9,7 +9,7 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 /** The first `CONTAINER_REVISION` that reads the ledger. */
 const READING_REVISION = 2;
 
-/** A roster has the records of a small cluster. In a larger one, only the ledger keeps old snapshots from voting. */
+/** A roster has the baselines of a small cluster. In a larger one, only the ledger keeps old snapshots from voting. */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
   const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, a volume that went back in time could vote`;

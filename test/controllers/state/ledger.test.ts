@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
 import { unpackPositions } from '../../../src/api/packed-positions.ts';
-import { JOURNAL_ENTRIES_MAX, Ledger } from '../../../src/controllers/state/ledger.ts';
+import { JOURNAL_ENTRIES_MAX, Ledger, SMALL_JOURNAL_ENTRIES } from '../../../src/controllers/state/ledger.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
 import { NO_MEMBER_FACTS } from '../../../src/domain/replicas/timeline-facts.ts';
 import { MountedLedger } from '../../../src/restore/pod/mounted-ledger.ts';
@@ -18,12 +18,15 @@ const LARGE = JOURNAL_ENTRIES_MAX + 600;
 class Pages extends Map<number, Buffer> {
   readonly namespace = 'neon';
   readonly damaged: number[] = [];
+  readonly isJournalShared = false;
   writes = 0;
+  bytesWritten = 0;
   failsAt = -1;
   read = async (page: number) => this.get(page);
   write = async (page: number, bytes: Buffer) => {
     if (this.writes++ === this.failsAt) throw new Error('refused');
     this.set(page, bytes);
+    this.bytesWritten += bytes.length;
   };
 }
 
@@ -34,14 +37,15 @@ async function start(pages: Pages) {
   return { table, ledger };
 }
 
-/** As hard to compress as records get: a tenant of its own, four terms, and replicas at different positions. */
+/** As hard to compress as entries get: a tenant of its own, four terms, replicas at different positions, and a further word. */
 function commit(table: TimelineTable, n: number, round = 0, readAtS = 1_800_000_000 + n) {
   const [name, digits] = [hash('sha256', `${n}`), hash('sha512', `${n} ${round}`)];
   const part = (at: number, length = 9) => digits.slice(10 * at, 10 * at + length);
   const [term, near] = [`1a${part(0, 8)}`, (at: number) => part(1, 5) + part(at, 4)];
   const terms = [1, 2, 3, 4].map((at) => `${term}${at}:${part(1 + at)}`).join(':');
   const replicas = [1, 2, 3].map((id) => `${id}:${near(5 + id)}:${near(8 + id)}:${term}4:${term}4:0`);
-  const line = `${part(12, 8)}:${near(6)}:0:${near(8)}:${term}4:${readAtS.toString(16)}:0:0:${terms} ${replicas.join(' ')}`;
+  const further = hash('md5', digits).match(/.{8}/g)!.join(':');
+  const line = `${part(12, 8)}:${near(6)}:0:${near(8)}:${term}4:${readAtS.toString(16)}:0:0:${terms} ${replicas.join(' ')} f=${further}`;
   const record = table.add({ tenantId: name.slice(0, 32), timelineId: name.slice(32) } as never);
   record.learn({ memberFacts: WHOLE as never, positions: unpackPositions(line) });
   return record;
@@ -65,7 +69,7 @@ async function expectStored(pages: Pages, table: TimelineTable) {
   const [next, { entries, isWhole }] = [await start(pages), await mount(pages).read({ clusterUid: 'uid' })];
   expect(linesOf(entriesOf(next.table))).toEqual(linesOf(entriesOf(table)));
   expect(linesOf(entries)).toEqual(linesOf(entriesOf(table)));
-  expect([isWhole, next.ledger.isBehind]).toEqual([true, false]);
+  expect([isWhole, next.ledger.needsSave]).toEqual([true, false]);
   return next;
 }
 
@@ -73,9 +77,9 @@ test('a read that finds nothing new needs no write', async () => {
   const { table, ledger } = await filled(3);
   commit(table, 1, 0, 1_900_000_000);
   await ledger.check(never);
-  expect(ledger.isBehind).toBe(false);
+  expect(ledger.needsSave).toBe(false);
   commit(table, 1, 1);
-  expect(ledger.isBehind).toBe(true);
+  expect(ledger.needsSave).toBe(true);
 });
 
 test('the next operator and restore get every change and removal, also after a failed write', async () => {
@@ -85,9 +89,73 @@ test('the next operator and restore get every change and removal, also after a f
     for (let n = round; n < LARGE; n += 50) table.remove(commit(table, n));
     pages.failsAt = pages.writes + 1;
     await expect(ledger.save(never)).rejects.toThrow('refused');
-    expect(ledger.isBehind).toBe(true);
+    expect(ledger.needsSave).toBe(true);
     await ledger.save(never);
     ({ table, ledger } = await expectStored(pages, table));
+  }
+});
+
+/** One turn of the operator, of which a minute has three. */
+async function turn(ledger: Ledger) {
+  await ledger.save(never);
+  await ledger.compact(never);
+}
+
+test.each([1_000, 10_000])(
+  'one busy timeline of %i costs at most 50 KiB a minute, soon after all were',
+  async (count) => {
+    const { pages, table, ledger } = await filled(count);
+    const kibPerMinute: number[] = [];
+    for (let minute = 0; minute < 20; minute++) {
+      pages.bytesWritten = 0;
+      for (const round of [1, 2, 3]) {
+        commit(table, 0, 3 * minute + round);
+        await turn(ledger);
+      }
+      kibPerMinute.push(pages.bytesWritten / 1024);
+    }
+    expect(Math.max(...kibPerMinute.slice(2))).toBeLessThan(50);
+    await expectStored(pages, table);
+  },
+);
+
+test.each([
+  ['the same one', 1, 0, 2],
+  ['the same hundred', 100, 0, 50],
+  ['another one every minute', 1, 1 / 3, 50],
+  ['three others every minute', 1, 1, 75],
+  ['300 others every minute', 100, 100, 700],
+])('of 10,000 timelines, what is written follows what changes: %s', async (_, busy, step, kibMax) => {
+  const { pages, table, ledger } = await filled(10_000);
+  for (let round = 0; round < 6; round++) await turn(ledger);
+  pages.bytesWritten = 0;
+  const minutes = step === 0 ? 5 : step === 100 ? 15 : 200;
+  for (let round = 1; round <= 3 * minutes; round++) {
+    for (let n = 0; n < busy; n++) commit(table, Math.floor(round * step + n) % 10_000, round);
+    await turn(ledger);
+  }
+  expect(pages.bytesWritten / 1024 / minutes).toBeLessThan(kibMax);
+});
+
+test('a small cluster keeps to one page', async () => {
+  const { pages, ledger } = await filled(SMALL_JOURNAL_ENTRIES);
+  for (let round = 0; round < 10; round++) await turn(ledger);
+  expect([...pages.keys()]).toEqual([0]);
+});
+
+test('every write of a compaction leaves a whole ledger, and one that fails holds no change back', async () => {
+  for (const failing of [0, 1, 7]) {
+    const { pages, table, ledger } = await filled(300);
+    for (let round = 1; round < 6; round++) {
+      commit(table, round, round);
+      table.remove(commit(table, 100 + round));
+      await ledger.save(never);
+      pages.failsAt = pages.writes + failing;
+      await ledger.compact(never).catch(() => undefined);
+      pages.failsAt = -1;
+      await expectStored(pages, table);
+    }
+    expect(pages.size > 1).toBe(failing > 0);
   }
 });
 
@@ -95,7 +163,7 @@ test.each(['journal', 'shard'])('a %s that was garbled is written again', async 
   const { pages, table, ledger } = await filled(LARGE);
   pages.set(which === 'journal' ? 0 : Math.max(...pages.keys()), Buffer.from('x'));
   expect((await mount(pages).read({ clusterUid: 'uid' })).isWhole).toBe(false);
-  for (let left = pages.size; left > 0 && !ledger.isBehind; left--) await ledger.check(never);
+  for (let left = pages.size; left > 0 && !ledger.needsSave; left--) await ledger.check(never);
   await ledger.save(never);
   await expectStored(pages, table);
 });
