@@ -2165,6 +2165,10 @@ spec:
                       maxItems: 500
                       type: array
                       x-kubernetes-list-type: atomic
+                    keepsLedger:
+                      description: Whether the operator keeps the ledger up to date. When false or absent, the ledger may name timelines that
+                        were deleted.
+                      type: boolean
                     positions:
                       description: "For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its
                         baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."

@@ -54,6 +54,11 @@ export const recordsSchema = z
     positions: atomicList(z.string().max(16_384), bounds.baselineCountMax).describe(
       'For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal.',
     ),
+    keepsLedger: flag()
+      .describe(
+        'Whether the operator keeps the ledger up to date. When false or absent, the ledger may name timelines that were deleted.',
+      )
+      .optional(),
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })
   .describe('What a restarted operator has to know of timelines without an object.');

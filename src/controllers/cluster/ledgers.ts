@@ -41,6 +41,7 @@ const LAG_MS_MAX = 60_000;
 const PERMISSION_WAIT_MS = 60_000;
 /** The next leader waits for it. */
 const LAST_SAVE_TIMEOUT_MS = 2_000;
+const LOGGED_NAMES_MAX = 20;
 
 /** Decides when the clusters' ledgers are written. No recovery waits for that. */
 export class Ledgers {
@@ -114,7 +115,15 @@ export class Ledgers {
     const nowMs = this.options.clock.monotonicMs();
     if (open.checkedAtMs === undefined) await this.removeOrphans(key, signal);
     open.checkedAtMs ??= nowMs;
-    const { ledger } = open;
+    const { ledger, table } = open;
+    const forgotten = table.takeForgotten();
+    if (forgotten.length > 0) {
+      const fields = { cluster: key, count: forgotten.length, first: forgotten.slice(0, LOGGED_NAMES_MAX) };
+      this.options.log.warn(
+        fields,
+        'Timelines went away under an operator that did not keep the ledger. They count as deleted',
+      );
+    }
     const isCheckDue = nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS;
     if (isCheckDue) {
       await ledger.check(signal);

@@ -42,7 +42,11 @@ export function buildClusterStatus(
 ): SafekeeperClusterStatus {
   const { timelines } = cluster;
   const census = censusOf(cluster);
-  const stored = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
+  const stored = timelines.stored.write(
+    timelines.values(),
+    [...cluster.safekeepers.keys()],
+    timelines.ledgerProblem === undefined,
+  );
   const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
   const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
   const { advice = [], ...judged } = judgeCluster(cluster, census, object.status?.protection);
@@ -153,6 +157,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
     significantFields(before) !== significantFields(after) ||
     hasDiskChanged(before, after) ||
     !semanticEqual(before.lease, after.lease) ||
+    before.records?.keepsLedger !== after.records?.keepsLedger ||
     !semanticEqual(before.records?.groups, after.records?.groups) ||
     (arePositionsOld && !semanticEqual(before.records, after.records))
   );

@@ -17,7 +17,8 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
 import type { Facts } from './record.ts';
 
-// The facts in a timeline's status.
+// Reads and writes the facts in a SafekeeperTimeline's status: members, baseline, positions and losses. A restarted operator begins
+// with them.
 
 /** Undefined when the status has none. */
 export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undefined {

@@ -30,7 +30,10 @@ type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 /** Healthy timelines whose members a restarted operator can derive are stored only up to this number. */
 const DERIVABLE_COUNT_MAX = 1_000;
 
-/** The facts of timelines without an object, in their cluster's status. It is written at once; the ledger has what does not fit. */
+/**
+ * The facts of timelines without an object, in their cluster's `status.records`. That is written at once; the ledger has what does not
+ * fit. To save space, most timelines are there only as a *fingerprint* of their name, which the table *claims* when it learns the name.
+ */
 export class StoredRecords {
   /** Timelines that a former operator has named, as `tenant/timeline`. */
   readonly names: readonly string[];
@@ -62,6 +65,15 @@ export class StoredRecords {
     ]);
   }
 
+  /** Timelines of which there is only the fingerprint so far, without deleted ones. */
+  get unclaimedCount(): number {
+    return [...this.unclaimed.values()].filter(({ memberFacts }) => memberFacts.deletedOn.length === 0).length;
+  }
+
+  isUnclaimed(key: string): boolean {
+    return this.unclaimed.size > 0 && this.unclaimed.has(fingerprint(key));
+  }
+
   /** Hands over what was stored of a timeline. */
   claim(key: string): Partial<Facts> {
     const print = this.unclaimed.size === 0 ? '' : fingerprint(key);
@@ -81,6 +93,7 @@ export class StoredRecords {
   write(
     records: Iterable<TimelineRecord>,
     cluster: readonly SafekeeperId[],
+    keepsLedger?: boolean,
   ): Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
     const [troubled, needed, derivable] = [[], [], []] as [TimelineRecord[], TimelineRecord[], TimelineRecord[]];
     const allMemberFacts = new Map<MemberFacts, TimelineRecord[]>();
@@ -120,6 +133,7 @@ export class StoredRecords {
       .slice(0, bounds.baselineCountMax);
     return {
       records: {
+        keepsLedger,
         groups: groups.entries(),
         positions: sample.map(({ name, positions }) => `${name.key} ${packPositions(positions)}`),
       },
@@ -128,7 +142,7 @@ export class StoredRecords {
   }
 }
 
-/** Timelines by their facts, within the bounds of the status. */
+/** Timelines with equal facts share one entry, within the bounds of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
   /** In a mass loss thousands of timelines have the same entry. */

@@ -15,12 +15,13 @@ import type { Ownership } from '../../recovery/access/ownership.ts';
 import { parseTimelineKey, TimelineNames } from '../../recovery/access/timeline-names.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
+import { LedgerGap } from './ledger-gap.ts';
 import { StoredRecords } from './stored-records.ts';
 import { type Facts, type RecordObserver, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
-/** Timelines whose verdicts a scan has voided. */
+/** Timelines whose verdicts a scan has voided. A *verdict* is the result of a timeline's last reconcile. */
 export interface Invalidated {
   /** A list contradicts the verdict, so a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
@@ -31,8 +32,8 @@ export interface Invalidated {
 }
 
 /**
- * All timelines of one cluster, with all that is known of them. The ledger and the statuses only store its facts, and
- * are read once. It lives as long as the SafekeeperCluster, whatever problems that has meanwhile.
+ * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. The ledger and the statuses only store
+ * these facts, and are read once. It lives as long as the SafekeeperCluster, whatever problems that has meanwhile.
  */
 export class TimelineTable {
   /** UID of the SafekeeperCluster: a later object may have the same name. */
@@ -48,6 +49,9 @@ export class TimelineTable {
   /** Timelines that have changed since the ledger last asked. */
   private unsaved = new Set<string>();
   private problem: string | undefined;
+  /** Set from the start until every safekeeper has sent its list, if the last operator did not keep the ledger. */
+  private gap: LedgerGap | undefined;
+  private forgotten: readonly string[] = [];
   private changeCount = 0;
   private readonly emptied: EmptiedCluster;
   private lastScan = EMPTY_INVENTORY;
@@ -65,10 +69,13 @@ export class TimelineTable {
       this.lastCounts,
     );
     for (const id of this.stored.names.flatMap((name) => parseTimelineKey(name) ?? [])) this.add(id, true);
+    let retiredCount = 0;
     for (const object of objects) {
       const id = timelineIdOf(object);
       if (id !== undefined) this.bind(this.add(id), object);
+      if (object.status?.rescue?.phase === 'Retired') retiredCount++;
     }
+    this.gap = LedgerGap.before(status, retiredCount);
   }
 
   get size(): number {
@@ -129,15 +136,18 @@ export class TimelineTable {
     return this.records.values();
   }
 
-  /** Returns the record that there is, or a new one with what the cluster's status has stored. */
+  /** Returns the timeline, which is added with its stored facts if it is new to the table. */
   add(id: TenantTimelineId, isInherited = false): TimelineRecord {
     const name = this.names.intern(id);
     const known = this.records.get(name.key);
     if (known !== undefined) return known;
-    const record = new TimelineRecord(name, isInherited, this.observer);
+    const entry = this.gap?.unconfirmed.get(name.key);
+    this.gap?.unconfirmed.delete(name.key);
+    const record = new TimelineRecord(name, isInherited || entry !== undefined, this.observer);
     this.records.set(name.key, record);
     this.changeCount++;
     record.learn(this.stored.claim(name.key));
+    if (entry !== undefined) record.inherit(entry);
     return record;
   }
 
@@ -181,18 +191,45 @@ export class TimelineTable {
   /** Takes an entry of the ledger, before the first scan. */
   inherit(key: string, entry: LedgerEntry): void {
     const id = parseTimelineKey(key);
-    if (id !== undefined) this.add(id, true).inherit(entry);
+    if (id === undefined) return;
+    const isWithheld = this.gap?.withhold(key, entry, this.records.has(key) || this.stored.isUnclaimed(key)) === true;
+    if (!isWithheld) this.add(id, true).inherit(entry);
+  }
+
+  /** Unconfirmed entries count after all, unless the last operator's timelines are all there without them: one of them may be lost. */
+  private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
+    const { gap } = this;
+    if (gap === undefined || gap.unconfirmed.size === 0) return;
+    const known = [...this.records.values()].filter((each) => each.wasSeen && each.memberFacts.deletedOn.length === 0);
+    if (!gap.isDisproved && isSurplus(known.length + this.stored.unclaimedCount, gap)) return;
+    for (const id of [...gap.unconfirmed.keys()].flatMap((key) => parseTimelineKey(key) ?? [])) this.add(id);
+  }
+
+  /** Call it when every safekeeper has sent its list. What is still unconfirmed was deleted during the gap. */
+  private closeGap(): void {
+    if (this.gap === undefined) return;
+    this.forgotten = [...this.gap.unconfirmed.keys()];
+    for (const key of this.forgotten) this.unsaved.add(key);
+    this.gap = undefined;
+  }
+
+  /** Timelines that were dropped from the ledger after a gap. Each is returned once. */
+  takeForgotten(): readonly string[] {
+    const { forgotten } = this;
+    this.forgotten = [];
+    return forgotten;
   }
 
   /** What the ledger has to store of a timeline. */
   entryOf(key: string): LedgerEntry | undefined {
     const record = this.records.get(key);
-    return record?.wasSeen === true ? record : undefined;
+    return record?.wasSeen === true ? record : this.gap?.unconfirmed.get(key);
   }
 
   /** The timelines that have such an entry. */
   *entryKeys(): Generator<string> {
     for (const [key, { wasSeen }] of this.records) if (wasSeen) yield key;
+    yield* this.gap?.unconfirmed.keys() ?? [];
   }
 
   takeUnsaved(): ReadonlySet<string> {
@@ -221,7 +258,7 @@ export class TimelineTable {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
-    // Its record would be missed when a compute begins it again, and passes these branch points.
+    // Its facts would be missed when a compute begins it again, and passes these branch points.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
@@ -245,6 +282,9 @@ export class TimelineTable {
     ownership: Pick<Ownership, 'lastListOf'> | undefined,
   ): Invalidated {
     const before = this.lastScan;
+    const isFirst = before === EMPTY_INVENTORY;
+    // Before the lists, whose new timelines could make up for lost ones.
+    if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     const isSame = ({ id, state, timelines }: SafekeeperView) =>
@@ -272,10 +312,11 @@ export class TimelineTable {
       }
       for (const [key, timeline] of ownership?.lastListOf(id) ?? []) if (!this.records.has(key)) this.add(timeline);
     }
+    if (isFirst) this.confirmUnless((count, gap) => count >= gap.timelineCount);
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
     const stillContradicted: TimelineRecord[] = [];
-    // Every listed timeline has a record by now, so the other lists need no lookup.
+    // Every listed timeline is in the table by now, so the other lists need no lookup.
     const incomplete = reachable.filter(({ timelines }) => timelines?.size !== this.records.size);
     for (const record of this.records.values()) {
       const isUnlisted = (id: SafekeeperId) =>
@@ -301,7 +342,10 @@ export class TimelineTable {
       }),
     );
     this.emptied.follow(now, expected, ownership, this.size);
-    if (expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined)) this.stored.dropUnclaimed();
+    if (expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined)) {
+      this.stored.dropUnclaimed();
+      this.closeGap();
+    }
     this.names.keepOnly(this.records);
     return {
       contradicted: [...contradicted],
@@ -368,7 +412,10 @@ export class TimelineTable {
   }
 }
 
-/** An object's status is outdated when the API server has refused later ones. The cluster's status has the news then. */
+/**
+ * Adds the deletions and bad replicas that the cluster's status has stored to the facts of an object. The object's status lacks them
+ * if the API server has refused its later writes.
+ */
 function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;
   const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);

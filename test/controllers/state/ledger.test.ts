@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
 import { unpackPositions } from '../../../src/api/packed-positions.ts';
 import { JOURNAL_ENTRIES_MAX, Ledger, SMALL_JOURNAL_ENTRIES } from '../../../src/controllers/state/ledger.ts';
@@ -30,8 +30,8 @@ class Pages extends Map<number, Buffer> {
   };
 }
 
-async function start(pages: Pages) {
-  const table = new TimelineTable({ metadata: {} } as never, [], new FakeClock());
+async function start(pages: Pages, status: object = {}) {
+  const table = new TimelineTable({ metadata: {}, status } as never, [], new FakeClock());
   const ledger = new Ledger(table, pages, (page) => pages.damaged.push(page));
   await ledger.load(never);
   return { table, ledger };
@@ -213,4 +213,89 @@ test('restore ignores the ledger of another cluster or namespace, and one that i
 test('a page that was cut short is no page', async () => {
   const bytes = (await filled(5)).pages.get(0)!;
   fc.assert(fc.property(fc.nat(bytes.length - 1), (length) => decodePage(bytes.subarray(0, length)) === undefined));
+});
+
+describe('after an operator that did not keep the ledger', () => {
+  const LATER = '2030-01-01T00:00:00Z';
+
+  /** The ledger has the timelines 0 to 2. The status is that of an operator that knew `known`, and stored `named` of them. */
+  async function restart(
+    known: number[],
+    { named = known, lastSeen = LATER, keepsLedger = false, more = {}, firstReadAtS = 1_800_000_000 } = {},
+  ) {
+    const { pages, table, ledger } = await filled(3);
+    commit(table, 0, 1, firstReadAtS);
+    await ledger.save(never);
+    const { table: last } = await start(new Pages());
+    for (const n of named) commit(last, n);
+    const status = {
+      ...last.stored.write(last.values(), IDS as never, keepsLedger),
+      timelines: { total: known.length },
+      safekeepers: [{ id: 1, lastSeen }],
+      ...more,
+    };
+    return { pages, ...(await start(pages, JSON.parse(JSON.stringify(status)))) };
+  }
+
+  const everyName = new TimelineTable({ metadata: {} } as never, [], new FakeClock());
+  const NAMES = [0, 1, 2, 3].map((n) => commit(everyName, n).name);
+
+  /** One list for each safekeeper, undefined if it does not respond. Returns the table's timelines. */
+  function scan(table: TimelineTable, ...lists: Array<number[] | undefined>): number[] {
+    const views = lists.map((list, at) => ({
+      id: IDS[at],
+      state: { kind: list === undefined ? 'Unreachable' : 'Reachable' },
+      timelines: list && new Map(list.map((n) => [NAMES[n]!.key, NAMES[n]])),
+    }));
+    table.follow(
+      { startedMs: 0, views: new Map(views.map((each) => [each.id, each])) } as never,
+      views as never,
+      undefined,
+    );
+    return NAMES.flatMap(({ key }, n) => (table.get(key) === undefined ? [] : n));
+  }
+
+  test.each([[[0, 1]], [[]]])('a timeline that it saw go stays deleted (the status names %j)', async (named) => {
+    const { pages, table, ledger } = await restart([0, 1], { named });
+    expect(scan(table, [0, 1], [0, 1], [0, 1])).toEqual([0, 1]);
+    expect([table.takeForgotten(), table.takeForgotten()]).toEqual([[NAMES[2]!.key], []]);
+    expect(table.get(NAMES[1]!.key)!.positions.baseline).toEqual(everyName.get(NAMES[1]!.key)!.positions.baseline);
+    await ledger.save(never);
+    await expectStored(pages, table);
+  });
+
+  test('also if it saw another one come', async () => {
+    const { table } = await restart([0, 1, 3]);
+    expect(scan(table, [0, 1, 3], [0, 1, 3], [0, 1, 3])).toEqual([0, 1, 3]);
+  });
+
+  test('its entry stays until every safekeeper has sent a list, and counts if one has it', async () => {
+    const { pages, table, ledger } = await restart([0, 1]);
+    expect(scan(table, [0, 1], [0, 1], undefined)).toEqual([0, 1]);
+    await ledger.check(never);
+    await ledger.save(never);
+    expect((await mount(pages).read(undefined)).entries.size).toBe(3);
+    expect(scan(table, [0, 1], [0, 1], [0, 1, 2])).toEqual([0, 1, 2]);
+    expect(table.get(NAMES[2]!.key)).toMatchObject({ isInherited: true, packed: everyName.get(NAMES[2]!.key)!.packed });
+  });
+
+  const ONLY_TWO = [0, 1];
+  test.each([
+    ['the status names it', [0, 2], {}, [0, 3]],
+    ['the count needs it, although a new timeline makes up for it', [0, 1, 2], { named: [] }, [0, 1, 3]],
+    ['another timeline was deleted, but one more is missing', ONLY_TWO, { named: [] }, [0]],
+    ['it was read after the status was written', ONLY_TWO, { lastSeen: '2020-01-01T00:00:00Z' }, ONLY_TWO],
+    [
+      'another one was read after it',
+      [0, 1],
+      { lastSeen: new Date(1_850_000_000_000).toISOString(), firstReadAtS: 1_860_000_000 },
+      ONLY_TWO,
+    ],
+    ['the ledger was kept, and is only late', ONLY_TWO, { keepsLedger: true }, ONLY_TWO],
+    ['0.3.0 has kept it', ONLY_TWO, { more: { protection: { timelines: { areAllStored: true } } } }, ONLY_TWO],
+    ['the status has no count', ONLY_TWO, { more: { timelines: undefined } }, ONLY_TWO],
+  ])('a timeline that no safekeeper has is not forgotten if %s', async (_, known, options, list) => {
+    const { table } = await restart(known, options);
+    expect(scan(table, list, list, list)).toContain(2);
+  });
 });
