@@ -5,6 +5,7 @@ import { parseAllDocuments } from 'yaml';
 import { configMapName, PAGES } from '../../src/api/ledger.ts';
 import { patchCommands } from '../../src/protection/check/patches.ts';
 import { checkLedger } from '../../src/protection/findings/ledger.ts';
+import { learnIdentities } from '../../src/protection/pods/identities.ts';
 import { mountsLedger } from '../../src/protection/pods/layout.ts';
 import { rosterFor } from '../../src/protection/pods/roster.ts';
 import { pod, viewOf } from '../support/protection/views.ts';
@@ -43,7 +44,7 @@ test("a large cluster is protected only once the template's container reads the 
 });
 
 test.each([0, 200_000])(
-  'a roster fits beside %i bytes of other annotations, and keeps decisions with their records',
+  'a roster fits beside %i bytes of other annotations, and keeps decisions with their baselines',
   (taken) => {
     const names = Array.from({ length: 500 }, (_, n) => `${'a'.repeat(32)}/${`${n}`.padStart(32, '0')}`);
     const acceptedLosses = names.slice(250).map((timeline) => ({ timeline, proposal: 'x'.repeat(500) }));
@@ -66,3 +67,19 @@ test.each([0, 200_000])(
     expect(group!.positions).toEqual(group!.names.map((name) => name.repeat(3)));
   },
 );
+
+test.each([
+  [3, 250],
+  [12, 87],
+])('each of %i safekeepers is told %i decisions, so that the status fits', (count, expected) => {
+  const acceptedLosses = Array.from({ length: 250 }, () => ({ timeline: 'x'.repeat(470), proposal: 'a' }));
+  const { status, pods } = viewOf(Array.from({ length: count }, (_, n) => pod(n + 1)));
+  const identities = learnIdentities(
+    [],
+    status,
+    pods,
+    () => undefined,
+    () => ({ acceptedLosses }),
+  );
+  expect(identities.map((each) => each.acceptedLosses!.length)).toEqual(Array(count).fill(expected));
+});

@@ -12,6 +12,9 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, flagValue, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
+/** For the bad replicas and the decisions of all safekeepers: a third of what etcd stores of one object. */
+const REPAIR_BYTES_MAX = 512 * 1024;
+
 /**
  * Updates the identities from the running safekeepers. One is forgotten only when it has no pod, and no timeline lacks
  * a replica.
@@ -59,7 +62,7 @@ export function learnIdentities(
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
-  return [...current, ...gone]
+  const identities = [...current, ...gone]
     .map((identity) => ({
       ...identity,
       slot: isTaken('slot', identity) ? undefined : identity.slot,
@@ -67,6 +70,23 @@ export function learnIdentities(
     }))
     .slice(0, bounds.safekeeperCountMax)
     .sort((a, b) => a.id - b.id);
+  return withFittingDecisions(identities);
+}
+
+/** A status that is too large is refused whole. So the safekeepers share the room for decisions, and further restarts take the rest. */
+function withFittingDecisions(identities: Identity[]): Identity[] {
+  const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
+  if (decidedCount === 0) return identities;
+  const share = (REPAIR_BYTES_MAX - bytesOf(identities.map(({ badReplicas }) => badReplicas))) / decidedCount;
+  return identities.map((identity) => {
+    let bytes = 0;
+    const fitting = identity.acceptedLosses?.filter((each, at) => (bytes += bytesOf(each)) <= share || at === 0);
+    return fitting === undefined ? identity : { ...identity, acceptedLosses: fitting };
+  });
+}
+
+function bytesOf(value: object): number {
+  return Buffer.byteLength(JSON.stringify(value));
 }
 
 /**
