@@ -1,18 +1,16 @@
-import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
-import { unpackPositions } from '../../../src/api/packed-positions.ts';
 import { JOURNAL_ENTRIES_MAX, Ledger, SMALL_JOURNAL_ENTRIES } from '../../../src/controllers/state/ledger.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
-import { NO_MEMBER_FACTS } from '../../../src/domain/replicas/timeline-facts.ts';
+import { KubeApiError } from '../../../src/kube/api-error.ts';
 import { MountedLedger } from '../../../src/restore/pod/mounted-ledger.ts';
+import { commitTo } from '../../support/controllers/largest.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const never = new AbortController().signal;
 const IDS = [1n, 2n, 3n];
-const WHOLE = { ...NO_MEMBER_FACTS, members: IDS, membersWhenWhole: IDS, holders: IDS };
 const LARGE = JOURNAL_ENTRIES_MAX + 600;
 
 class Pages extends Map<number, Buffer> {
@@ -22,9 +20,11 @@ class Pages extends Map<number, Buffer> {
   writes = 0;
   bytesWritten = 0;
   failsAt = -1;
+  journalBytesMax = Infinity;
   read = async (page: number) => this.get(page);
   write = async (page: number, bytes: Buffer) => {
     if (this.writes++ === this.failsAt) throw new Error('refused');
+    if (page === 0 && bytes.length > this.journalBytesMax) throw new KubeApiError(422, 'Invalid', 'Too long');
     this.set(page, bytes);
     this.bytesWritten += bytes.length;
   };
@@ -37,19 +37,7 @@ async function start(pages: Pages, status: object = {}) {
   return { table, ledger };
 }
 
-/** As hard to compress as entries get: a tenant of its own, four terms, replicas at different positions, and a further word. */
-function commit(table: TimelineTable, n: number, round = 0, readAtS = 1_800_000_000 + n) {
-  const [name, digits] = [hash('sha256', `${n}`), hash('sha512', `${n} ${round}`)];
-  const part = (at: number, length = 9) => digits.slice(10 * at, 10 * at + length);
-  const [term, near] = [`1a${part(0, 8)}`, (at: number) => part(1, 5) + part(at, 4)];
-  const terms = [1, 2, 3, 4].map((at) => `${term}${at}:${part(1 + at)}`).join(':');
-  const replicas = [1, 2, 3].map((id) => `${id}:${near(5 + id)}:${near(8 + id)}:${term}4:${term}4:0`);
-  const further = hash('md5', digits).match(/.{8}/g)!.join(':');
-  const line = `${part(12, 8)}:${near(6)}:0:${near(8)}:${term}4:${readAtS.toString(16)}:0:0:${terms} ${replicas.join(' ')} f=${further}`;
-  const record = table.add({ tenantId: name.slice(0, 32), timelineId: name.slice(32) } as never);
-  record.learn({ memberFacts: WHOLE as never, positions: unpackPositions(line) });
-  return record;
-}
+const commit = (table: TimelineTable, n: number, round = 0, readAtS?: number) => commitTo(table, n, { round, readAtS });
 
 async function filled(count: number) {
   const pages = new Pages();
@@ -135,6 +123,15 @@ test.each([
     await turn(ledger);
   }
   expect(pages.bytesWritten / 1024 / minutes).toBeLessThan(kibMax);
+});
+
+test('a journal makes do with the room that other clusters leave it, and fails without any', async () => {
+  const { pages, table, ledger } = await filled(300);
+  pages.journalBytesMax = 2_000;
+  await ledger.save(never);
+  await expectStored(pages, table);
+  pages.journalBytesMax = 0;
+  await expect(ledger.save(never)).rejects.toThrow('Too long');
 });
 
 test('a small cluster keeps to one page', async () => {
