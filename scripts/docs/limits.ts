@@ -7,6 +7,8 @@ import { MADE } from './made.ts';
 type Limit = readonly [name: string, value: string, beyond: string];
 
 const SRC = resolve(import.meta.dirname, '../../src');
+/** No constant bounds it: test/api/limits.real.test.ts shows that it fits. */
+const LEDGER_TIMELINES = 100_000;
 const TIMES = { h: 3_600_000, min: 60_000, s: 1_000, ms: 1 };
 
 export function limitsPage(): string {
@@ -47,6 +49,16 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         'Timelines without an object that the status remembers',
         count(bounds.recordCountMax),
         'Only the [ledger](inventory.md#the-ledger) has the others',
+      ],
+      [
+        'Timelines in the ledger, for all clusters of a namespace',
+        count(LEDGER_TIMELINES),
+        'The clusters report `RecordsIncomplete`. This is for three members; with five it is 80,000',
+      ],
+      [
+        "Size of the cluster's object, which is etcd's limit",
+        '1.5 MiB',
+        'The status is not written. The other limits are tested together with 128 safekeepers and five members, and with 32 of each',
       ],
       [
         'Time for which a healed timeline keeps its object, with `timelines: UnderReplicated`',
@@ -94,6 +106,11 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         'The roster names only those in trouble, and the [ledger](inventory.md#the-ledger) has the others',
       ],
       [
+        "Size of a pod's annotations, which is Kubernetes' limit",
+        `${constant('ANNOTATION_BYTES_MAX') / 1024} KiB`,
+        'The roster names fewer timelines, repairs and decisions. The ledger has those timelines, and further restarts take the rest',
+      ],
+      [
         "Wait for a timeline's other members, on an empty disk",
         time(constant('MANAGED_WITNESS_TIMEOUT_MS')),
         '`restore` [seals](../guides/restore.md#seals) the timeline',
@@ -138,13 +155,18 @@ function sections(constant: (name: string) => number): Record<string, readonly L
     Rescues: [
       ['Timelines that one restart of a pod rescues', count(constant('SEEDS_MAX')), 'The others take further restarts'],
       [
+        'Size of the decisions and bad replicas of all safekeepers in the status',
+        `${constant('REPAIR_BYTES_MAX') / 1024} KiB`,
+        'Each safekeeper gets an equal share of the decisions, at least one, and the others take further restarts',
+      ],
+      [
         'Time in one phase',
         time(constant('PHASE_MS_MAX')),
         'The timeline reports `Stalled`, and the rescue keeps trying',
       ],
       ['Time for all phases together', time(constant('RESCUE_MS_MAX')), 'The same'],
       [
-        "Lost branches that one timeline's record names",
+        'Lost branches that are stored for one timeline',
         count(constant('LOST_BRANCHES_MAX')),
         'All its branches count as lost',
       ],
