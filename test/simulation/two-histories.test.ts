@@ -47,6 +47,8 @@ test.each([
       pageserver.takesNoWal = has === 'half of the first';
       await world.pass(30);
       await it.stopComputes();
+      // Its control file has the commits. Otherwise they look like a tail, which cold-start.test.ts is about.
+      delete neon.safekeeper(3).replica(timeline)!.saved;
       for (const each of world.inService) world.deletePod(each);
       if (has === 'the second') pageserver.crash();
       for (const id of [1, 2]) world.rollBack(neon.safekeeper(id));
@@ -281,6 +283,7 @@ test.each(['runs', 'has crashed'])('the right disks return with an unseen electi
     const timeline = it.timelines[0]!;
     const disks = await rollBackUnseen(it, { isElected: true });
     const kept = pageserver.of(timeline).memory;
+    const author = pageserver.of(timeline).authors[kept];
     if (state === 'has crashed') pageserver.crash();
     await world.pass(90);
     for (const each of world.inService) world.deletePod(each);
@@ -289,7 +292,10 @@ test.each(['runs', 'has crashed'])('the right disks return with an unseen electi
     await world.pass(60);
     expect(world.neon.holdersOf(timeline).length, it.describe()).toBe(3);
     await (state === 'runs' ? it.untilSafe() : it.decideUntilSafe());
-    expect(pageserver.of(timeline).memory).toBeGreaterThanOrEqual(kept);
+    // The disks have not saved their last commit position, so only a compute lets the pageserver have that WAL again.
+    await it.restartComputes(10);
+    expect(pageserver.of(timeline).memory).toBeGreaterThan(kept);
+    expect(pageserver.of(timeline).authors[kept]).toBe(author);
   }),
 );
 
