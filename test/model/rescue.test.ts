@@ -60,6 +60,10 @@ test.each<[string, string, Partial<Situation>]>([
   expect(violationsIn({ ...TYPICAL, ...change })).toEqual([what]);
 });
 
+test('a new compute does not pass for the old one where the last seed completes the majority', () => {
+  expect(violationsIn({ ...WITH_NEW_COMPUTE, hasGoneMember: true })).toEqual([]);
+});
+
 test('without the fingerprint, a repeated term passes for Safe', () => {
   expect(violationsIn(REPEATED_TERM)).toEqual(['the status says Safe without the commits']);
 });
@@ -67,7 +71,6 @@ test('without the fingerprint, a repeated term passes for Safe', () => {
 // Known faults: "What the searches find" in docs/internals/model-check.md. A row that is mended moves to the first test.
 test.each<[string, Partial<Situation>]>([
   ['its election outlasts the timers', { newCompute: 'Slow' }],
-  ['the last seed completes the majority', { hasGoneMember: true }],
   ['it wins the election after the fence', { compute: 'Known' }],
 ])('a new compute passes for the old one if %s', (_when, change) => {
   expect(violationsIn({ ...WITH_NEW_COMPUTE, ...change })).toEqual(['the result denies a loss']);

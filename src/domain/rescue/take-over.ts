@@ -58,10 +58,11 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 
 /**
  * Delays the fence, so that a new compute is elected without one. After the fence it would pass for the old compute, which alone
- * brings branch points back.
+ * brings branch points back. If a member is gone, the last seed has only just completed the majority that a new compute needs.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
-  const isEarly = rescue.lostBranches.length > 0 && msInPhase(input, rescue) < COMPUTE_RECONNECT_MS;
+  const isEarly =
+    rescue.lostBranches.length + rescue.absent.length > 0 && msInPhase(input, rescue) < COMPUTE_RECONNECT_MS;
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
