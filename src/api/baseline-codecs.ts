@@ -1,5 +1,7 @@
 import { formatTimestamp } from '../base/clock.ts';
+import { DIGEST_HEX_DIGITS, type Fingerprint, WINDOW_BYTES } from '../domain/fingerprint.ts';
 import { TERMS_MAX } from '../domain/history/history.ts';
+import type { ReplacedSpan } from '../domain/history/record.ts';
 import { formatLsn, type Lsn, lsn, parseLsn } from '../domain/lsn.ts';
 import { type Generation, generation } from '../domain/membership.ts';
 import { parseTerm, type Term, term, type TermLsn } from '../domain/term.ts';
@@ -83,4 +85,52 @@ export const SIDES: Codec<readonly TermLsn[]> = {
   ...TERMS,
   fromEntry: (entry) => (entry === undefined ? undefined : TERMS.fromEntry(entry)),
   fromNumbers: (numbers) => (numbers.length === 4 ? TERMS.fromNumbers(numbers) : undefined),
+};
+
+/** Packed as its end, the bytes that it lacks of a whole window, its digest and its time. */
+export const FINGERPRINT: Codec<Fingerprint> = {
+  toEntry: (value) => ({
+    fromLsn: formatLsn(value.fromLsn),
+    lsn: formatLsn(value.lsn),
+    digest: value.digest.toString(16).padStart(DIGEST_HEX_DIGITS, '0'),
+    readAt: READ_TIME.toEntry(value.readAtMs),
+  }),
+  fromEntry: (entry) => {
+    const { fromLsn, lsn: end, digest, readAt } = (entry ?? {}) as Record<string, unknown>;
+    const [from, until] = [LSN.fromEntry(fromLsn), LSN.fromEntry(end)];
+    if (from === undefined || until === undefined || !/^[0-9a-f]+$/.test(textOf(digest))) return undefined;
+    const time = READ_TIME.toNumbers(READ_TIME.fromEntry(readAt) ?? 0);
+    return FINGERPRINT.fromNumbers([until, WINDOW_BYTES - (until - from), BigInt(`0x${textOf(digest)}`), ...time]);
+  },
+  toNumbers: ({ fromLsn, lsn: end, digest, readAtMs }) => [
+    end,
+    WINDOW_BYTES - (end - fromLsn),
+    digest,
+    ...READ_TIME.toNumbers(readAtMs),
+  ],
+  fromNumbers: ([end, lacking = 0n, digest, ...time]) => {
+    const length = WINDOW_BYTES - lacking;
+    if (end === undefined || digest === undefined || digest >= 16n ** BigInt(DIGEST_HEX_DIGITS)) return undefined;
+    if (lacking < 0n || length <= 0n || length > end) return undefined;
+    return { fromLsn: lsn(end - length), lsn: lsn(end), digest, readAtMs: READ_TIME.fromNumbers(time) ?? 0 };
+  },
+};
+
+export const SPAN: Codec<ReplacedSpan> = {
+  toEntry: ({ fromLsn, untilLsn, untilMs }) => ({
+    fromLsn: formatLsn(fromLsn),
+    untilLsn: formatLsn(untilLsn),
+    until: READ_TIME.toEntry(untilMs),
+  }),
+  fromEntry: (entry) => {
+    const stored = (entry ?? {}) as Record<string, unknown>;
+    const [fromLsn, untilLsn] = [LSN.fromEntry(stored['fromLsn']), LSN.fromEntry(stored['untilLsn'])];
+    if (fromLsn === undefined || untilLsn === undefined) return undefined;
+    return { fromLsn, untilLsn, untilMs: READ_TIME.fromEntry(stored['until']) ?? 0 };
+  },
+  toNumbers: ({ fromLsn, untilLsn, untilMs }) => [fromLsn, untilLsn, ...READ_TIME.toNumbers(untilMs)],
+  fromNumbers: ([from, until, ...time]) => {
+    if (from === undefined || until === undefined) return undefined;
+    return { fromLsn: lsn(from), untilLsn: lsn(until), untilMs: READ_TIME.fromNumbers(time) ?? 0 };
+  },
 };

@@ -1,6 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Baseline } from '../domain/history/record.ts';
-import { BYTES, type Codec, GENERATION, LSN, READ_TIME, RESCUE_ID, SIDES, TERM, TERMS } from './baseline-codecs.ts';
+import {
+  BYTES,
+  type Codec,
+  FINGERPRINT,
+  GENERATION,
+  LSN,
+  READ_TIME,
+  RESCUE_ID,
+  SIDES,
+  SPAN,
+  TERM,
+  TERMS,
+} from './baseline-codecs.ts';
 import type { BaselineEntry } from './timeline-status.ts';
 
 // A baseline is stored in `status.baseline` as an object. The cluster's status, the roster and the ledger have it as a packed line.
@@ -38,6 +50,8 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   resumedTerm: { codec: TERM, entry: 'resumedTerm', packed: 't', write: 'AtOnce' },
   owedLsn: { codec: LSN, entry: 'owedLsn', packed: 'o', write: 'WhenSet' },
   conflict: { codec: SIDES, entry: 'conflict', packed: 'f', write: 'AtOnce' },
+  fingerprint: { codec: FINGERPRINT, entry: 'fingerprint', packed: 'p', write: 'Later' },
+  replacedSpan: { codec: SPAN, entry: 'replacedSpan', packed: 's', write: 'AtOnce' },
 };
 
 /** In the order of a packed line. */

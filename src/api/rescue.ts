@@ -110,6 +110,8 @@ export const rescueSchema = z
       .object({
         lastKept: timestamp().describe('Time of the last commit that the pageserver has.').optional(),
         lastSeen: timestamp().describe('When the operator has last read the furthest commit.').optional(),
+        lostAfter: timestamp().describe('The lost commits were made after this time.').optional(),
+        lostUntil: timestamp().describe('When the operator first read the last of the lost commits.').optional(),
         pageserverStarted: timestamp().describe('When the pageserver has started.').optional(),
       })
       .describe('What the positions of the plan mean in time, as far as that is known.')

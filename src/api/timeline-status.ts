@@ -98,6 +98,15 @@ const baselineSchema = z.object({
   )
     .describe('The last terms that wrote the WAL up to there.')
     .optional(),
+  fingerprint: z
+    .object({
+      fromLsn: lsn().describe('Where those bytes begin.'),
+      lsn: lsn().describe('Where they end.'),
+      digest: z.string().max(12).describe('The first 12 hex digits of their SHA-256.'),
+      readAt: timestamp().describe('When the operator first read them as committed.').optional(),
+    })
+    .describe('Identifies the last bytes of committed WAL. In a conflict with one term, those of the second history.')
+    .optional(),
   readAt: timestamp().describe('When that position was read as the furthest one.').optional(),
   rescue: z
     .string()
@@ -117,6 +126,14 @@ const baselineSchema = z.object({
   owedLsn: lsn().describe('A commit that only the pageserver has shown, while members did not respond.').optional(),
   resumedTerm: decimal().describe('Term of the running compute that the last rescue took over.').optional(),
   replacedEndLsn: lsn().describe('End of a replaced history whose segments remote storage may still have.').optional(),
+  replacedSpan: z
+    .object({
+      fromLsn: lsn().describe('Where the histories part.'),
+      untilLsn: lsn().describe('The highest commit that was known before the second history showed.'),
+      until: timestamp().describe('When the operator first read that commit.').optional(),
+    })
+    .describe('Set with replacedBytes or conflict, so that a plan can say when the lost commits were made.')
+    .optional(),
   replacedBytes: count()
     .describe(
       'Set while nobody has accepted that Neon went on in this history by itself: the known commits that it replaced.',

@@ -129,6 +129,8 @@ export const limits = {
   pullHostsMax: 64,
   /** One probe of one safekeeper. */
   probeTimeoutMs: 5_000,
+  /** For each request that compares the bytes of two histories. It comes on top of the time for reading the replicas. */
+  fingerprintTimeoutMs: 4_500,
   /** The deletion of an excluded replica, which waits for a running upload. */
   exclusionTimeoutMs: 120_000,
   /** A list of all timelines of a safekeeper. */

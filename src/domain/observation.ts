@@ -1,4 +1,5 @@
 import type { Brand } from '../base/brand.ts';
+import type { Fingerprint, SharedCommit } from './fingerprint.ts';
 import type { SafekeeperId } from './ids.ts';
 import type { LogPosition } from './log-position.ts';
 import type { Lsn } from './lsn.ts';
@@ -36,6 +37,10 @@ export interface ReplicaStatus extends LogPosition {
   readonly isRead?: boolean;
   /** A rescue has lent it a generation, which `membership` does not show. */
   readonly hasBorrowedGeneration?: true;
+  /** Those that the operator has read together with this status. */
+  readonly fingerprints?: readonly Fingerprint[];
+  /** Compared only while the timeline's history is in doubt. */
+  readonly sharedCommit?: SharedCommit;
 }
 
 /**

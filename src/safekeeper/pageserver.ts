@@ -124,14 +124,18 @@ export class PageserverClient {
   }
 
   /** Wall times of the last commit up to `at`, which only shard 0 knows, and of the pageserver's start. */
-  async timesOf(shard: Shard, timeline: TimelineId, at: Lsn, signal: AbortSignal) {
+  async timesOf(
+    shard: Shard,
+    timeline: TimelineId,
+    at: Lsn,
+    signal: AbortSignal,
+    timeoutMs: number = limits.probeTimeoutMs,
+  ) {
     const path = `/v1/tenant/${shard.id}/timeline/${timeline}/get_timestamp_of_lsn?lsn=${formatLsn(at)}`;
-    const bounds = { timeoutMs: limits.probeTimeoutMs, bodyBytesMax: TIME_BYTES_MAX };
+    const bounds = { timeoutMs, bodyBytesMax: TIME_BYTES_MAX };
     const response = await this.http.request({ ...bounds, method: 'GET', url: this.url + path }, signal);
-    return {
-      lastCommitMs: response.status === 200 ? parseTime(response.text.replaceAll('"', '')) : undefined,
-      startedMs: startOf(response),
-    };
+    const written = response.status === 200 ? response.text.replaceAll('"', '') : '';
+    return { lastCommitMs: parseTime(written), lastCommitUs: parseMicroseconds(written), startedMs: startOf(response) };
   }
 
   /** Whether the shard has data of the timeline that is in no file yet. */
@@ -194,4 +198,9 @@ function parseTime(written: string): number | undefined {
   const [, day, time] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z| UTC)$/.exec(written.trim()) ?? [];
   const ms = Date.parse(`${day}T${time}Z`);
   return Number.isNaN(ms) ? undefined : ms;
+}
+
+function parseMicroseconds(written: string): bigint | undefined {
+  const [ms, [, fraction = ''] = []] = [parseTime(written), /\.(\d+)/.exec(written) ?? undefined];
+  return ms === undefined ? undefined : BigInt(ms) * 1_000n + BigInt(fraction.padEnd(6, '0').slice(0, 6));
 }

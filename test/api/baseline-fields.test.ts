@@ -31,6 +31,23 @@ const VALUES = {
   resumedTerm: maybe(u64),
   owedLsn: maybe(u64),
   conflict: maybe(fc.tuple(termLsn, termLsn)),
+  fingerprint: maybe(
+    fc.record(
+      {
+        fromLsn: fc.bigInt(0n, 2n),
+        lsn: fc.constantFrom(3n, 65_536n),
+        digest: fc.constantFrom(0n, 1n, 2n ** 48n - 1n),
+        readAtMs: fc.constantFrom(0, 1_800_000_000_000),
+      },
+      { noNullPrototype: true },
+    ),
+  ),
+  replacedSpan: maybe(
+    fc.record(
+      { fromLsn: u64, untilLsn: u64, untilMs: fc.constantFrom(0, 1_800_000_000_000) },
+      { noNullPrototype: true },
+    ),
+  ),
 };
 const baselines = fc.record(VALUES, { noNullPrototype: true }) as unknown as fc.Arbitrary<Baseline>;
 /** A baseline, and one that differs from it in a few fields at most. */
@@ -49,7 +66,7 @@ const merge = (one?: Baseline, other?: Baseline) => mergePositions(positionsOf(o
 test('every field has values here, and a place of its own', () => {
   const rows = Object.values(FIELDS);
   expect(Object.keys(VALUES)).toEqual(Object.keys(FIELDS));
-  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtof');
+  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtofps');
   expect(new Set(rows.map(({ entry }) => entry)).size).toBe(rows.length);
 });
 

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import type { History } from './histories.ts';
 import { say, sleep, until, within } from './machine.ts';
@@ -9,6 +10,7 @@ import type { Site } from './site.ts';
 
 const ROLLBACK_S = 150;
 const WATCHED_S = 10;
+const LOST_ROWS = 100;
 
 /** Each is newer than the one before. `rows` and `lsn` are the least that the last one has. */
 async function takeSnapshots(site: Site) {
@@ -55,10 +57,73 @@ async function rollBack(site: Site, operator: 'Runs' | 'Restarts'): Promise<void
   await neon.startPageserver();
 }
 
+/** The second compute gets the term of the first, at the same position. Only the bytes of the two histories differ. */
+async function repeatTerm(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  const termsOf = async () => (await main.replica(1)).acceptor_state.term_history;
+  const stopAll = () => Promise.all(IDS.map((id) => site.safekeeper(id).stop()));
+  const startAll = () => Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  main.isWriting = false;
+  await sleep(1);
+  await main.suspend();
+  const rows = [...main.rows];
+  await stopAll();
+  const paths = IDS.map((id) => site.safekeeper(id).snapshot());
+  await startAll();
+  await site.untilWhole();
+  main.isWriting = true;
+  await main.start();
+  await main.commits(LOST_ROWS);
+  main.isWriting = false;
+  const [lastCommitMs, terms] = [Date.now(), await termsOf()];
+  await sleep(ROLLBACK_S);
+  const lostEndLsn = parseLsn((await main.replica(1)).flush_lsn)!;
+
+  await Promise.all([main.kill(), kubernetes.killOperator()]);
+  main.keepOnly(rows);
+  // On a busy machine a compute may need one election more, and then its term gives it away.
+  await until('the same term again', async () => {
+    await Promise.all([main.kill(), neon.killPageserver(), stopAll()]);
+    for (const [at, id] of IDS.entries()) await site.safekeeper(id).replaceDisk(paths[at]);
+    main.keepOnly(rows);
+    await Promise.all([neon.startPageserver(), startAll()]);
+    await untilSnapshotsAreIngested(site);
+    await main.start();
+    return isDeepStrictEqual(await termsOf(), terms);
+  });
+  main.isWriting = true;
+  await until('more WAL than before', async () => parseLsn((await main.replica(1)).commit_lsn)! > lostEndLsn);
+  await kubernetes.restartOperator();
+
+  const plan = await untilPlanned(site, main);
+  const saysSafe = async () => (await kubernetes.clusterStatus()).message.startsWith('Safe');
+  // The cluster's status is written a moment after the timeline's, and is that of the last operator until then.
+  await until('the alarm', async () => !(await saysSafe()));
+  site.check(!(await within(WATCHED_S, saysSafe)), 'the status says Safe before the rescue');
+  say(JSON.stringify(plan));
+  site.check(plan.walReplacedBytes > 0 && plan.survivor !== undefined, `the plan is ${JSON.stringify(plan)}`);
+  site.measure(
+    's from the last lost commit to the time in the plan',
+    (Date.parse(plan.times.lostUntil) - lastCommitMs) / 1_000,
+  );
+  site.check(Date.parse(plan.times.lostAfter) < lastCommitMs, `the lost commits begin at ${plan.times.lostAfter}`);
+  await kubernetes.command('rescue', '--yes');
+}
+
+/** As after the suspension, or the compute would need a further election to let the pageserver catch up. */
+async function untilSnapshotsAreIngested({ main, neon }: Site): Promise<void> {
+  const commits = await Promise.all(IDS.map(async (id) => parseLsn((await main.replica(id)).commit_lsn)!));
+  const isLevel = (each) =>
+    each.timeline_id !== main.timeline || commits.every((end) => parseLsn(each.last_record_lsn)! >= end);
+  await until('ingestion', async () => (await neon.positions()).every(isLevel));
+}
+
 const COMMON = { isRescue: true, isQuick: true, needsOperator: true };
 
 export const ROLLBACK_HISTORIES: Readonly<Record<string, History>> = {
   'rescue: all volumes go back 150 s while the operator runs': { ...COMMON, play: (site) => rollBack(site, 'Runs') },
+  'rescue: all volumes go back, and a second compute gets the term of the first': { ...COMMON, play: repeatTerm },
   'rescue: all volumes go back 150 s while the operator restarts': {
     ...COMMON,
     play: (site) => rollBack(site, 'Restarts'),

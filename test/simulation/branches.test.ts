@@ -272,6 +272,8 @@ test('a branch is not retired because a crashed pageserver has lacked it while t
     await world.pass(10);
     const sound = await exposedBranch(it);
     await it.stopComputes();
+    // Its control file has the commits. Otherwise they look like a tail that was never committed.
+    delete world.neon.safekeeper(1).replica(mainOf(it))!.saved;
     it.strike([2, 3], 'Snapshot');
     world.deletePod(world.neon.safekeeper(1));
     await writeOn(it, 60);

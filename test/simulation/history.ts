@@ -187,6 +187,7 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     setup: (random) => (random.chance(0.8) ? { failurePolicy: 'Ignore', hasPolicies: false } : {}),
     steps: () => ['coldStartWithoutLastCommits'],
   },
+  repeatedTerm: { chance: 0.06, suits: ({ pageserver }) => pageserver, steps: () => ['repeatTerm', 'calm'] },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
@@ -207,7 +208,7 @@ export function historyOf(seed: number): History {
     const added = each.steps?.(random).map((kind): Step => [kind, choice, random.pick(PAUSES)]) ?? [];
     steps = steps.toSpliced(random.pick([0, random.between(0, steps.length)]), 0, ...added);
   }
-  return { seed, setup, steps };
+  return { seed, setup: { ...setup, slowDigests: streams.fork().chance(0.25) }, steps };
 }
 
 function faultsOf(seed: number): History {

@@ -282,4 +282,9 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['coldStart'],
     suits: dependsOnWebhook,
   },
+  'The fingerprint': {
+    edits: [stub('history/windows', 'windowsToRead', '[]')],
+    fails: '"Safe" though commits were replaced',
+    needs: ['repeatTerm'],
+  },
 };

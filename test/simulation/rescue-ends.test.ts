@@ -102,7 +102,7 @@ test('a repeated term is given up if the pageserver stands in the middle of its 
   }));
 
 test('without that proof the refused plan keeps its id, and the timeline stays retired', () =>
-  hour({ ...ONE, isProtected: false, oldSafekeepers: true }, async (it) => {
+  hour({ ...ONE, isProtected: false, oldSafekeepers: true, hidesBytes: true }, async (it) => {
     it.timelines[0]!.rowBytes = '\0'.repeat(8);
     const { id, refusal } = await writeAnotherHistory(it);
     expect(refusal).toBe('WalBehindGap');

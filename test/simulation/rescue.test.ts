@@ -38,8 +38,11 @@ test('replicas that a new compute fills past the pageserver are not safe, also f
   });
 });
 
-test('replicas that the old compute fills again are safe once the pageserver takes their WAL', async () => {
-  await hour({ ...TYPICAL, isProtected: false, timelines: 1 }, async (it) => {
+test.each([
+  ['have its last commit', false],
+  ['give it WAL, if their bytes cannot be read', true],
+])('replicas that the old compute fills again fit the pageserver once they %s', async (_when, hidesBytes) => {
+  await hour({ ...TYPICAL, isProtected: false, timelines: 1, hidesBytes }, async (it) => {
     const { world, pageserver } = it;
     const { compute } = it.timelines[0]!;
     world.backUp();
@@ -49,7 +52,7 @@ test('replicas that the old compute fills again are safe once the pageserver tak
     await it.untilPlanned();
     pageserver.takesNoWal = true;
     compute!.cutOffFrom = [];
-    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(!hidesBytes);
     pageserver.takesNoWal = false;
     await it.untilSafe();
   });

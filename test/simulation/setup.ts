@@ -22,6 +22,13 @@ export interface Setup extends NeonOptions {
   readonly isProtected: boolean;
   /** Safekeepers never forget a commit position. Only saved histories have this, which were found before the model could. */
   readonly savesAtOnce: boolean;
+  /**
+   * Requests for fingerprints take time and can be lost, like all others. Otherwise they are answered at once, so that saved histories
+   * keep the order of their events.
+   */
+  readonly slowDigests: boolean;
+  /** No safekeeper can read the bytes that tell histories apart, so only the rules for that case are left. */
+  readonly hidesBytes: boolean;
   readonly failurePolicy: 'Fail' | 'Ignore';
   /** With `restartPods`. The first step waits until all pods have `restore`. */
   readonly restartPods: boolean;
@@ -66,6 +73,8 @@ export const PLAIN_SETUP: Setup = {
   installedLate: false,
   isProtected: false,
   savesAtOnce: false,
+  slowDigests: false,
+  hidesBytes: false,
   failurePolicy: 'Fail',
   restartPods: false,
   hasPolicies: false,

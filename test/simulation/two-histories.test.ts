@@ -130,6 +130,57 @@ test('a new compute that gets the term of the lost one does not pass for it', ()
     await it.decideUntilSafe();
   }));
 
+test.each([
+  ['has crashed', 'stopped'],
+  ['has crashed', 'writing'],
+  ['runs', 'stopped'],
+  ['runs', 'writing'],
+])(
+  'one term with two histories is told apart by its bytes: the pageserver %s, and the compute is %s',
+  (state, compute) =>
+    play(async (it) => {
+      const { world, pageserver } = it;
+      const timeline = it.timelines[0]!;
+      const historyOf = () =>
+        world.neon
+          .safekeeper(1)
+          .replica(timeline)!
+          .log.history.map(({ term, start }) => [term, start]);
+      await it.stopComputes();
+      await world.pass(5);
+      pageserver.upload();
+      world.backUp();
+      await it.restartComputes(20);
+      await it.stopComputes();
+      const [lastCommitMs, terms] = [world.time.wallMs, historyOf()];
+      await world.pass(200);
+
+      world.operator.kill();
+      it.strike([1, 2, 3], 'Snapshot', () => state === 'has crashed' && pageserver.crash());
+      await it.restartComputes(60);
+      if (compute === 'stopped') await it.stopComputes();
+      expect(historyOf()).toEqual(terms);
+      world.operator.start();
+      await world.pass(10);
+      expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+      await it.untilPlanned();
+      const plan = it.entryOf(timeline)!;
+      expect(plan.walLostBytes, it.describe()).toBeGreaterThan(0);
+      expect(plan.survivor !== undefined, it.describe()).toBe(state === 'has crashed');
+      if (state === 'has crashed') {
+        const { lostAfter, lostUntil } = plan.times;
+        expect(Date.parse(lostAfter)).toBeLessThan(lastCommitMs - 20_000);
+        expect(Date.parse(lostUntil) - lastCommitMs).toSatisfy((ms: number) => ms > -3_000 && ms < 75_000);
+      }
+
+      const kept = pageserver.of(timeline).memory;
+      await it.decideUntilSafe();
+      await it.restartComputes(70);
+      expect([world.resources.saysSafe, pageserver.of(timeline).memory > kept], it.describe()).toEqual([true, true]);
+      expect(pageserver.corrupted.size).toBe(0);
+    }),
+);
+
 test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is found, with a %s compute', (compute) =>
   play(async (it) => {
     const { world, pageserver } = it;

@@ -55,6 +55,7 @@ export class World {
     this.trace = print && ((line) => print(`${(this.time.nowMs / 1_000).toFixed(2).padStart(8)} ${line}`));
     this.random = new Random(seed).fork();
     this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
+    this.network.hasSlowDigests = setup.slowDigests;
     this.neon = new Neon(setup, this.time, this.random.fork());
     if (setup.pageserver) new Pageserver(this).hasRemoteStorage = setup.remoteWal;
     this.storageController = new StorageController(this.neon);

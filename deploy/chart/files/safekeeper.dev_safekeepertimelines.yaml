@@ -299,6 +299,33 @@ spec:
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    fingerprint:
+                      description: Identifies the last bytes of committed WAL. In a conflict with one term, those of the second history.
+                      properties:
+                        digest:
+                          description: The first 12 hex digits of their SHA-256.
+                          maxLength: 12
+                          type: string
+                        fromLsn:
+                          description: Where those bytes begin.
+                          maxLength: 17
+                          pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                          type: string
+                        lsn:
+                          description: Where they end.
+                          maxLength: 17
+                          pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                          type: string
+                        readAt:
+                          description: When the operator first read them as committed.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                      required:
+                        - fromLsn
+                        - lsn
+                        - digest
+                      type: object
                     generation:
                       description: Generation of their membership configuration, if they had one.
                       maxLength: 20
@@ -336,6 +363,28 @@ spec:
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    replacedSpan:
+                      description: Set with replacedBytes or conflict, so that a plan can say when the lost commits were made.
+                      properties:
+                        fromLsn:
+                          description: Where the histories part.
+                          maxLength: 17
+                          pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                          type: string
+                        until:
+                          description: When the operator first read that commit.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        untilLsn:
+                          description: The highest commit that was known before the second history showed.
+                          maxLength: 17
+                          pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                          type: string
+                      required:
+                        - fromLsn
+                        - untilLsn
+                      type: object
                     rescue:
                       description: Id of the last rescue, which has chosen this history.
                       maxLength: 64
@@ -1118,6 +1167,16 @@ spec:
                           type: string
                         lastSeen:
                           description: When the operator has last read the furthest commit.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        lostAfter:
+                          description: The lost commits were made after this time.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        lostUntil:
+                          description: When the operator first read the last of the lost commits.
                           format: date-time
                           maxLength: 64
                           type: string

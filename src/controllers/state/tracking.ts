@@ -1,3 +1,4 @@
+import type { SharedCommit } from '../../domain/fingerprint.ts';
 import { bounds } from '../../api/bounds.ts';
 import type { FenceEntry, HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -59,6 +60,8 @@ export class Tracking {
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
   /** The configuration for the seeds of a rescue. */
   placement: KnownPlacement | undefined;
+  /** The last answers of `withPageserverCommits`, each of which has cost dozens of requests. */
+  sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
   /** A restarted operator continues with the fence and the failed attempts in the status. */
@@ -84,6 +87,10 @@ export class Tracking {
 
   keepPlacement(placement: KnownPlacement | undefined): void {
     this.placement = placement;
+  }
+
+  keepSharedCommits(answers: ReadonlyMap<string, SharedCommit> | undefined): void {
+    this.sharedCommits = answers;
   }
 
   begin(task: RecoveryTask): void {

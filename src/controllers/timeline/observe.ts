@@ -19,6 +19,8 @@ import type { Check } from '../state/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
 import { lastReads } from './ended.ts';
+import { withFingerprints } from './fingerprints.ts';
+import { withPageserverCommits } from './pageserver-commits.ts';
 import { checkPageserverHistory } from './pageserver-history.ts';
 import { memberSources } from './plan.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -45,7 +47,9 @@ export async function observe(
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
   const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
   await askWhetherDeleted(context, withTombstones(reads, record.memberFacts), signal);
-  const observation = await followLosses(context, withTombstones(reads, record.memberFacts), signal);
+  const hashed = await withFingerprints(context, withTombstones(reads, record.memberFacts), signal);
+  const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
+  const observation = await followLosses(context, compared, signal);
   rememberReads(context, observation);
   // During a pull the donor's disk is left to it.
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
@@ -91,8 +95,7 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
   if (cluster.pageservers === undefined || rescue === undefined || lsn === undefined) return read;
   const absent = rescue.absent.map(toSafekeeperId);
   if (!isOpen(rescue)) return isReseeding(status) ? withOpenShortfall(read, lsn, absent) : read;
-  const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
-  const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
+  const ingested = read ?? { lowestLsn: lsn, highestLsn: lsn };
   if (rescue.survivor !== undefined) return ingested;
   return {
     ...ingested,

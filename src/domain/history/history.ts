@@ -1,10 +1,11 @@
+import { type Fingerprint, hasBytes, lastUpTo } from '../fingerprint.ts';
 import { compareLogEnds } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term, type TermHistory, type TermLsn } from '../term.ts';
 
-// "One history" in docs/internals/histories.md. A term has one leader, so two logs have the same record at a position if the same
-// term wrote it in both. LSNs alone never say that.
+// "One history" in docs/internals/histories.md. Two logs differ at a position if different terms wrote it. The same term
+// usually means the same bytes, and a fingerprint shows when it does not. LSNs alone say neither.
 
 /** The committed WAL of a timeline, without its bytes. */
 export interface History {
@@ -12,15 +13,24 @@ export interface History {
   readonly startLsn: Lsn;
   /** The furthest position that is known to be committed. */
   readonly endLsn: Lsn;
-  /** It was committed in this term at the latest, so every later leader begins at its end or behind it. */
+  /** It was committed in this term at the latest, so every later leader begins at its end or after it. */
   readonly term: Term;
   /** The last terms that wrote it. Empty where only an earlier release has read it. */
   readonly terms: TermHistory;
+  /** Of its last bytes. Absent until the operator has seen the timeline being written. */
+  readonly fingerprint?: Fingerprint | undefined;
 }
 
 export type Log = Pick<
   ReplicaStatus,
-  'timelineStartLsn' | 'term' | 'termHistory' | 'lastLogTerm' | 'flushLsn' | 'commitLsn'
+  | 'timelineStartLsn'
+  | 'term'
+  | 'termHistory'
+  | 'lastLogTerm'
+  | 'flushLsn'
+  | 'commitLsn'
+  | 'fingerprints'
+  | 'sharedCommit'
 >;
 
 export interface Relation {
@@ -33,7 +43,7 @@ export interface Relation {
   readonly sharedLsn: Lsn;
 }
 
-/** A compute begins a timeline behind the header of a WAL page, and the pageserver before it. */
+/** A compute begins a timeline after the header of a WAL page, and the pageserver before it. */
 export const PAGE_HEADER_BYTES_MAX = 40n;
 /** Each costs memory for every timeline. A log that has left the history before them shows by its last term. */
 export const TERMS_MAX = 4;
@@ -48,6 +58,8 @@ export function relate(history: History, log: Log): Relation {
   const usurper = own.find(({ term, lsn }) => term > history.term && lsn < history.endLsn);
   const forkLsn = findFork(history.terms, own, endLsn);
   const sharedLsn = minLsn(forkLsn ?? endLsn, usurper?.lsn ?? endLsn);
+  const twin = findTwin(history, log, sharedLsn);
+  if (twin !== undefined) return { kind: 'Other', sharedLsn: twin.lsn };
   const isContested = forkLsn !== undefined && (commitLsn > forkLsn || lastLogTerm >= history.term);
   if (usurper !== undefined || isContested) return { kind: 'Other', sharedLsn };
   return { kind: sharedLsn === history.endLsn ? 'Extension' : 'Prefix', sharedLsn };
@@ -58,6 +70,8 @@ export interface Fork {
   readonly lsn: Lsn;
   readonly own: TermLsn;
   readonly other: TermLsn;
+  /** Set if both sides have the same term: what only the own side has. */
+  readonly fingerprint?: Fingerprint | undefined;
 }
 
 /** Undefined unless the log has committed other WAL than the history, after a common beginning. */
@@ -65,6 +79,11 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
   const [terms, endLsn] = [termsOf(log, history), minLsn(log.commitLsn, log.flushLsn)];
   const lsn = findFork(history.terms, terms, minLsn(endLsn, history.endLsn));
+  const twin = findTwin(history, log, lsn ?? minLsn(endLsn, history.endLsn));
+  if (twin !== undefined) {
+    const [own, other] = [history.endLsn, endLsn].map((end) => ({ term: twin.term, lsn: end })) as [TermLsn, TermLsn];
+    return { lsn: twin.lsn, own, other, fingerprint: history.fingerprint };
+  }
   if (lsn === undefined) return undefined;
   const [own, other] = [writerAt(history.terms, lsn), writerAt(terms, lsn)];
   if (own === undefined || other === undefined || own.term === other.term) return undefined;
@@ -73,6 +92,10 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 
 /** The same for two logs, by all their terms. Either may be made from remote storage, so both have to show it. */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
+  const differing = own.fingerprints?.find((each) => hasBytes(each, other.fingerprints) === 'No');
+  const twins =
+    differing === undefined ? undefined : forkFrom({ ...historyOf(own, Infinity), fingerprint: differing }, other);
+  if (twins?.fingerprint !== undefined) return twins;
   const [last, otherLast] = [own.termHistory?.at(-1), other.termHistory?.at(-1)];
   if (last?.term === otherLast?.term && last?.lsn === otherLast?.lsn) return undefined;
   return forkFrom(historyOf(other, Infinity), own) === undefined
@@ -91,11 +114,12 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // A replica that lags may have learned the commit from a leader whose term begins behind its end.
+  // A replica that lags may have learned the commit from a leader whose term begins after its end.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
   // An old replica keeps its start when a compute that was elected on a seed takes it over.
   const startLsn = beginsLater(log, { startLsn: timelineStartLsn }) ? beginOf(log) : timelineStartLsn;
-  return { startLsn, endLsn, term, terms: writers.slice(-termCount) };
+  const fingerprint = lastUpTo(endLsn, log.fingerprints);
+  return { startLsn, endLsn, term, terms: writers.slice(-termCount), fingerprint };
 }
 
 /** Of logs that contradict each other the pageserver follows the one that began last. Then Raft's order counts. */
@@ -137,6 +161,15 @@ function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory
   if (first === undefined || first.term < lastWriter || (later[0]?.term ?? term) < fenceTerm(first.term, 0))
     return termHistory;
   return [...history.terms.filter(({ lsn }) => later.every((each) => lsn < each.lsn)), ...later];
+}
+
+/**
+ * The term that wrote the history's fingerprint, if another compute has written other bytes there in the same term. By their terms both
+ * agree up to `sharedLsn`. A digest does not say where they part; it is at the start of that term at the latest.
+ */
+function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, sharedLsn: Lsn): TermLsn | undefined {
+  if (fingerprint === undefined || fingerprint.lsn > sharedLsn) return undefined;
+  return hasBytes(fingerprint, fingerprints) === 'No' ? terms.findLast(({ lsn }) => lsn < fingerprint.lsn) : undefined;
 }
 
 /** The first position before `endLsn` that another leader wrote in `own`, as far as `terms` reach back. */

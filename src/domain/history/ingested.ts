@@ -13,8 +13,6 @@ export interface Ingested {
   readonly branches?: readonly BranchPoint[] | undefined;
   /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
   readonly shortfall?: Shortfall | undefined;
-  /** Set while a stored plan states a loss: the most that replicas and pageserver had left then. */
-  readonly leftLsn?: Lsn | undefined;
   /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the recorded history. */
   readonly isWithinRecord?: boolean | undefined;
 }
@@ -40,4 +38,16 @@ export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): bool
   return (
     ingested?.shortfall !== undefined && ingested.lowestLsn > ingested.shortfall.lsn && commitLsn >= ingested.lowestLsn
   );
+}
+
+/** Whether the pageserver has a commit that this log has written at `position` or later, and no other one since. */
+export function hasTakenCommit({ sharedCommit }: Log, position: Lsn, ingested: Ingested | undefined): boolean {
+  return (
+    sharedCommit?.continuity === 'Yes' && sharedCommit.askedLsn === ingested?.lowestLsn && sharedCommit.lsn >= position
+  );
+}
+
+/** Whether the pageserver is proven to have other WAL than this log. */
+export function differsFromPageserver({ sharedCommit }: Log): boolean {
+  return sharedCommit?.continuity === 'No';
 }

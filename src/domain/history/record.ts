@@ -1,7 +1,7 @@
-import type { SafekeeperId } from '../ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { lastUpTo } from '../fingerprint.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { type Generation, INVALID_GENERATION } from '../membership.ts';
-import { answersOf, type Observation, type RecordedReplica, type ReplicaStatus } from '../observation.ts';
+import { type Observation, type ReplicaStatus } from '../observation.ts';
 import type { Term, TermLsn } from '../term.ts';
 import {
   beginsEarlier,
@@ -11,14 +11,14 @@ import {
   historyOf,
   latestOf,
   type Log,
-  PAGE_HEADER_BYTES_MAX,
+  type Relation,
   relate,
 } from './history.ts';
-import { hasFed, type Ingested } from './ingested.ts';
+import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './ingested.ts';
 
 // What is stored of a timeline's history, and how that follows Neon ("One history" in docs/internals/histories.md).
 
-/** The one record of a timeline's history. It outlives its replicas. */
+/** What the operator stores of a timeline's history. It outlives its replicas. */
 export interface Baseline extends History {
   /** Every member knew the WAL to be committed up to here, when all of them last had the timeline; 0 before that. */
   readonly commitLsn: Lsn;
@@ -40,15 +40,25 @@ export interface Baseline extends History {
   readonly resumedTerm?: Term | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
   readonly owedLsn?: Lsn | undefined;
+  /** Set together with `replacedBytes` or `conflict`, so that a plan can say when the lost commits were made. */
+  readonly replacedSpan?: ReplacedSpan | undefined;
 }
 
-/** The record of a log that nothing is known of but what it says itself. */
+export interface ReplacedSpan {
+  /** Where the histories part. */
+  readonly fromLsn: Lsn;
+  /** The highest commit of the baseline until then, and the wall time at which it was first read; 0 when that is not known. */
+  readonly untilLsn: Lsn;
+  readonly untilMs: number;
+}
+
+/** The baseline of a log that nothing is known of but what it says itself. */
 export function baselineFrom(log: Log, readAtMs: number): Baseline {
   return { ...historyOf(log), commitLsn: INVALID_LSN, generation: INVALID_GENERATION, readAtMs };
 }
 
 /**
- * The record of the history that the pageserver follows. Neon may have gone on without the recorded one: a compute has begun
+ * The baseline of the history that the pageserver follows. Neon may have gone on without the recorded one: a compute has begun
  * the timeline again on empty replicas, or the pageserver has taken WAL that contradicts it. There is no way back from that.
  */
 export function followPageserver(
@@ -59,12 +69,16 @@ export function followPageserver(
   if (known === undefined) return undefined;
   const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
   const isResumed = (log: Log) => beginsEarlier(log, known) && log.lastLogTerm === known.resumedTerm;
-  const sources = related.filter((log) => hasFed(log, ingested) && !isResumed(log));
+  const isTaken = (log: Log & Relation) =>
+    log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
+  const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
+  // After a crash the pageserver may have returned to the earlier history.
+  const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
+  const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
-  // The WAL before the record's start is replaced too, if the pageserver has lost it and this log ends earlier.
+  // The WAL before the baseline's start is replaced too, if the pageserver has lost it and this log ends earlier.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
@@ -72,7 +86,7 @@ export function followPageserver(
 }
 
 /**
- * The timeline may have begun again before its first record. Only an old disk then shows the commits that were replaced, and it must not
+ * The timeline may have begun again before its first baseline. Only an old disk then shows the commits that were replaced, and it must not
  * be repaired as if it lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
@@ -80,39 +94,15 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
     return known;
   const endLsn = all
     .filter((log) => beginsEarlier(log, known))
-    .map((log) => historyOf(log))
+    // A safekeeper saves its commit position only every five minutes, so all of its WAL may have been committed.
+    .map((log) => historyOf({ ...log, commitLsn: log.flushLsn }))
     .filter((old) => all.some((log) => hasWal(log) && beginsLater(log, old)))
     .reduce((far, old) => maxLsn(far, old.endLsn), known.startLsn);
   return endLsn > known.startLsn ? { ...known, replacedBytes: endLsn - known.startLsn } : known;
 }
 
 /**
- * Disks that went back to before the last term have lost its votes too, so a new compute gets that very term at that very position.
- * When a compute fills them again and nothing of the term was left, nothing shows that it is the old one. So its commits count as replaced.
- */
-export function followRepeatedTerm(
-  known: Baseline | undefined,
-  observation: Observation,
-  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
-  leftLsn: Lsn | undefined,
-): Baseline | undefined {
-  if (known === undefined || leftLsn === undefined || known.replacedBytes !== undefined) return known;
-  const lost = known.terms.find(({ lsn }) => lsn + PAGE_HEADER_BYTES_MAX >= leftLsn);
-  const having = answersOf(observation).filter(
-    ({ status }) => relate(known, status).sharedLsn > (lost?.lsn ?? known.endLsn),
-  );
-  const isFilled = having.every(
-    ({ id, status }) =>
-      recorded.get(id)?.isHollow === true && status.compute === 'Streaming' && status.term <= known.term,
-  );
-  const next = latestOf(having.map(({ status }) => status));
-  if (lost === undefined || next === undefined || !isFilled || next.flushLsn <= leftLsn) return known;
-  const { generation, rescue, readAtMs, endLsn } = known;
-  return { ...baselineFrom(next, readAtMs), generation, rescue, replacedBytes: endLsn - lost.lsn };
-}
-
-/**
- * The record up to the pageserver's position, if a compute from before the loss says which terms wrote that. It writes its terms
+ * The baseline up to the pageserver's position, if a compute from before the loss says which terms wrote that. It writes its terms
  * into every replica that it reaches. A compute that was elected on these replicas would have begun within their WAL.
  */
 export function extendByCompute(
@@ -125,17 +115,31 @@ export function extendByCompute(
   const furthest = statuses.reduce((far, { flushLsn }) => maxLsn(far, flushLsn), INVALID_LSN);
   const told = statuses.find(({ termHistory }) => (termHistory?.at(-1)?.lsn ?? INVALID_LSN) > furthest);
   if (told === undefined || furthest >= ingested.lowestLsn) return known;
-  const log = { ...told, flushLsn: ingested.lowestLsn, commitLsn: ingested.lowestLsn, lastLogTerm: told.term };
+  const log = {
+    ...told,
+    flushLsn: ingested.lowestLsn,
+    commitLsn: ingested.lowestLsn,
+    lastLogTerm: told.term,
+    fingerprints: [],
+  };
   if (known === undefined) return baselineFrom(log, 0);
   return relate(known, log).kind === 'Extension' ? { ...known, ...historyOf(log), startLsn: known.startLsn } : known;
 }
 
-/** The record after a person has accepted that the timeline goes on from this log. */
+/** The baseline after a person has accepted that the timeline goes on from this log. */
 export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: number): Baseline {
   const next = { ...baselineFrom(log, wallTimeMs), decidedLsn: log.flushLsn };
   if (known === undefined) return next;
   const { generation, rescue } = known;
-  return { ...next, commitLsn: minLsn(known.commitLsn, next.endLsn), generation, rescue };
+  const kept = lastUpTo(minLsn(relate(known, log).sharedLsn, next.endLsn), [known.fingerprint]);
+  const fingerprint = lastUpTo(next.endLsn, [kept, next.fingerprint]);
+  return {
+    ...next,
+    commitLsn: minLsn(known.commitLsn, next.endLsn),
+    generation,
+    rescue,
+    fingerprint,
+  };
 }
 
 /**
@@ -160,7 +164,7 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   );
 }
 
-/** The next record with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
+/** The next baseline with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
@@ -174,4 +178,22 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, fo
   const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
   if (endLsn === INVALID_LSN) return next;
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
+}
+
+/** The next baseline with its `replacedSpan`. That stays as it was first noted, until a person has decided. */
+export function withReplacedSpan(before: Baseline | undefined, next: Baseline): Baseline {
+  if (next.replacedBytes === undefined && next.conflict === undefined)
+    return next.replacedSpan === undefined ? next : { ...next, replacedSpan: undefined };
+  if (before === undefined) return next;
+  if ((before.replacedBytes ?? before.conflict) !== undefined) return { ...next, replacedSpan: before.replacedSpan };
+  const endLsn = maxLsn(before.endLsn, before.owedLsn ?? INVALID_LSN);
+  const { replacedBytes } = next;
+  if (replacedBytes !== undefined && replacedBytes > endLsn - before.startLsn) return next;
+  const fromLsn = replacedBytes === undefined ? next.endLsn : lsn(endLsn - replacedBytes);
+  return { ...next, replacedSpan: { fromLsn, untilLsn: before.endLsn, untilMs: lastCommitSeenMs(before) } };
+}
+
+/** Wall time at which the highest commit was first read. Without a fingerprint there, only the last read is known. */
+export function lastCommitSeenMs({ fingerprint, endLsn, readAtMs }: Baseline): number {
+  return fingerprint?.lsn === endLsn ? fingerprint.readAtMs : readAtMs;
 }

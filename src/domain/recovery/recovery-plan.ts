@@ -3,7 +3,6 @@ import {
   type Baseline,
   extendByCompute,
   followPageserver,
-  followRepeatedTerm,
   withEarlierLoss,
   withoutOldHorizons,
 } from '../history/record.ts';
@@ -66,7 +65,7 @@ export interface Planned {
   /** Undefined when the members are not known. */
   readonly members: Members | undefined;
   readonly replicas: readonly Replica[];
-  /** The record of the timeline's history, with what this observation adds to it. */
+  /** The baseline of the timeline's history, with what this observation adds to it. */
   readonly baseline: Baseline | undefined;
   /** The donor for a lost replica; undefined when none is lost, or no donor is left. */
   readonly donor: SafekeeperId | undefined;
@@ -116,12 +115,9 @@ export function planRecovery(given: PlanInput): Planned {
   return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
-/** The record after what Neon has done by itself, which cannot be undone. */
-function followNeon({ baseline, observation, recorded, ingested }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  const followed =
-    baseline?.conflict === undefined
-      ? followRepeatedTerm(baseline, observation, recorded, ingested?.leftLsn)
-      : followConflict(baseline, statuses, ingested);
+/** The baseline after what Neon has done by itself, which cannot be undone. */
+function followNeon({ baseline, ingested }: PlanInput, statuses: readonly ReplicaStatus[]) {
+  const followed = followConflict(baseline, statuses, ingested);
   // Without a pageserver no rescue could accept that loss.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }

@@ -2,6 +2,7 @@ import {
   beginsEarlier,
   beginsLater,
   hasWal,
+  type History,
   historyOf,
   latestOf,
   type Log,
@@ -9,6 +10,7 @@ import {
   writerAt,
 } from '../history/history.ts';
 import { type Baseline, baselineFrom } from '../history/record.ts';
+import { lastUpTo } from '../fingerprint.ts';
 import { formatLsn, INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { generation, witnessBound } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
@@ -17,7 +19,7 @@ import { isWitness, type Replica, type Witness } from './replica-state.ts';
 // Replicas that all went back in time, or that a compute has created again, agree with each other. Only what was read before
 // shows that commits are missing ("One history" in docs/internals/histories.md).
 
-/** Why a replica with this log must not vote, if the record shows that. */
+/** Why a replica with this log must not vote, if the baseline shows that. */
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {
   const { kind, sharedLsn } = relate(baseline, log);
   if (beginsLater(log, baseline)) return describeLaterStart(log, baseline);
@@ -28,7 +30,7 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
   return `its WAL ends at ${formatLsn(sharedLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
 }
 
-/** Makes witnesses hollow that contradict the record, alone or together. `voters` are the members that elect a leader. */
+/** Makes witnesses hollow that contradict the baseline, alone or together. `voters` are the members that elect a leader. */
 export function judgeByBaseline(
   baseline: Baseline | undefined,
   replicas: readonly Replica[],
@@ -56,8 +58,8 @@ export function judgeByBaseline(
 }
 
 /**
- * The record with what the witnesses have committed since, and the replicas as that judges them: witnesses may contradict each
- * other behind its old end.
+ * The baseline with what the witnesses have committed since, and the replicas as that judges them: witnesses may contradict each
+ * other after its old end.
  */
 export function extendBaseline(
   known: Baseline | undefined,
@@ -83,7 +85,9 @@ export function extendBaseline(
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
   // A last replica does not show that there was no later commit.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
-  const baseline = { ...(known ?? read), startLsn, endLsn, term, terms, readAtMs };
+  const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
+  const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);
+  const baseline = { ...(known ?? read), startLsn, endLsn, term, terms, readAtMs, fingerprint };
   const isOther = ({ status }: Witness) => relate(baseline, status).kind === 'Other';
   return {
     baseline,
@@ -91,8 +95,13 @@ export function extendBaseline(
   };
 }
 
+/** A tail that a later term has replaced is no part of the history. */
+function soundFingerprint(history: History, log: Log) {
+  return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);
+}
+
 /**
- * The record with what all members have. `witnesses` are all of them. Replicas from before safekeepers knew the start may
+ * The baseline with what all members have. `witnesses` are all of them. Replicas from before safekeepers knew the start may
  * differ from one that a compute has refilled.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
@@ -120,6 +129,8 @@ export function isCreatedAgain({ timelineStartLsn }: Log, { startLsn }: Baseline
 
 function describeSide({ conflict, endLsn }: Baseline, { termHistory = [], flushLsn }: Log): string | undefined {
   if (conflict === undefined) return undefined;
+  if (conflict[0]?.term === conflict[1]?.term)
+    return `two computes have committed different WAL after ${formatLsn(endLsn)}, in the same term`;
   const writer = flushLsn > endLsn ? writerAt(termHistory, endLsn) : undefined;
   return `of the two histories after ${formatLsn(endLsn)} it has ${writer === undefined ? 'neither' : `that of term ${writer.term}`}`;
 }

@@ -1,6 +1,7 @@
+import { hasBytes, lastUpTo } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import { hasFed, type Ingested } from '../history/ingested.ts';
+import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
 import { type Baseline, baselineFrom } from '../history/record.ts';
 import {
@@ -16,13 +17,13 @@ import {
 } from '../history/history.ts';
 
 // "Two histories" in docs/internals/histories.md. Logs that have committed different WAL at one position prove a loss. Neither a
-// higher term nor a majority says which of them the pageserver has, so the record ends where they part.
+// higher term nor a majority says which of them the pageserver has, so the baseline ends where they part.
 
-/** The link to the previous record ends within so many bytes behind that record. */
+/** The link to the previous record ends within so many bytes after that record. */
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * The record cut back to a conflict that these logs show, if nobody has decided it. A later history that the record exposes by
+ * The baseline cut back to a conflict that these logs show, if nobody has decided it. A later history that the baseline exposes by
  * itself is only hollow: its electors leave no quorum. Should there be one all the same, `mayRepair` makes that a conflict too.
  * So does a pageserver that stands at its end, short of the other's. After a crash it can also return to a history that was replaced.
  */
@@ -55,17 +56,32 @@ function conflictWithPageserver(
   ingested: Ingested | undefined,
   readAtMs: number,
 ): Baseline | undefined {
-  if (known === undefined || ingested?.isWithinRecord !== true) return undefined;
+  if (known === undefined || ingested === undefined) return undefined;
   for (const log of logs) {
-    const fork = possibleFork(known, log, ingested.lowestLsn);
+    const fork =
+      (ingested.isWithinRecord === true ? possibleFork(known, log, ingested.lowestLsn) : undefined) ??
+      forkAtCommit(known, log, ingested.lowestLsn);
     if (fork !== undefined) return cutBack({ ...known, readAtMs }, fork, [log, ...logs]);
   }
   return undefined;
 }
 
+/** The pageserver lacks a commit of the baseline's own history. They part at the election before that commit at the latest. */
+function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
+  const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
+  if (!differsFromPageserver(log) || commitLsn >= known.endLsn || relate(known, log).kind !== 'Extension')
+    return undefined;
+  const [last, earlier] = historyOf(log, Infinity)
+    .terms.filter((each) => each.lsn <= commitLsn)
+    .toReversed();
+  if (last === undefined) return undefined;
+  const other = { term: earlier?.term ?? INITIAL_TERM, lsn: ingestedLsn };
+  return { lsn: last.lsn, own: { term: last.term, lsn: known.endLsn }, other };
+}
+
 /**
  * Where a log with the recorded history has left that of a pageserver at this position, if it has: at the last election before it.
- * Undefined without such an election, and without commits behind the position.
+ * Undefined without such an election, and without commits after the position.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -86,17 +102,19 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
 }
 
 /** Whether a pageserver that has not taken all commits of the survivor may have those of another of these logs instead. */
-export function mayFollowAnother(survivor: Log, logs: readonly Log[], { highestLsn }: Ingested): boolean {
+export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
+  const { highestLsn } = ingested;
+  const isOpen = (forkLsn = highestLsn) => forkLsn < highestLsn && !hasTakenCommit(survivor, forkLsn, ingested);
   return (
     highestLsn < survivor.commitLsn &&
-    logs.some((log) => highestLsn <= log.flushLsn && (forkBetween(survivor, log)?.lsn ?? highestLsn) < highestLsn)
+    logs.some((log) => highestLsn <= log.flushLsn && isOpen(forkBetween(survivor, log)?.lsn))
   );
 }
 
-/** Before its first term, a record does not know where a log has left it. */
+/** Before its first term, a baseline does not know where a log has left it. */
 function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
   const fork = known === undefined ? undefined : forkFrom(known, log);
-  return fork?.lsn === known?.terms[0]?.lsn ? undefined : fork;
+  return fork?.lsn === known?.terms[0]?.lsn && fork?.fingerprint === undefined ? undefined : fork;
 }
 
 /** At the very position of a decision, two computes may also have been elected since. */
@@ -106,26 +124,31 @@ function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean):
   return fork.lsn < known.decidedLsn || (fork.lsn === known.decidedLsn && isOlder);
 }
 
-function cutBack(known: Baseline, { lsn: endLsn, own, other }: Fork, logs: readonly [Log, ...Log[]]): Baseline {
+function cutBack(
+  known: Baseline,
+  { lsn: endLsn, own, other, fingerprint }: Fork,
+  logs: readonly [Log, ...Log[]],
+): Baseline {
   return {
     ...known,
     endLsn,
     commitLsn: minLsn(known.commitLsn, endLsn),
     term: logs.map(({ lastLogTerm }) => lastLogTerm).reduce(maxTerm, known.term),
     terms: baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms,
+    fingerprint: fingerprint ?? lastUpTo(endLsn, [known.fingerprint]),
     replacedBytes: undefined,
     conflict: own.term < other.term ? [own, other] : [other, own],
   };
 }
 
-/** Whether the log has commits in whose place the record has those of a later term, and nobody has given them up. */
+/** Whether the log has commits in whose place the baseline has those of a later term, and nobody has given them up. */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   const fork = forkFrom(known, log);
   if (fork === undefined || isDecided(known, fork, true)) return false;
   return fork.other.term < fork.own.term && known.commitLsn <= fork.lsn;
 }
 
-/** The record once the pageserver is seen to take new WAL that only one side has. Neon has chosen then, and a person has to accept it. */
+/** The baseline once the pageserver is seen to take new WAL that only one side has. Neon has chosen then, and a person has to accept it. */
 export function followConflict(
   known: Baseline | undefined,
   logs: readonly ReplicaStatus[],
@@ -142,7 +165,7 @@ export function followConflict(
 }
 
 /**
- * The record that a rescue would go on with. A pageserver takes all that it can, so it has the history at whose end it stands.
+ * The baseline that a rescue would go on with. A pageserver takes all that it can, so it has the history at whose end it stands.
  * Anywhere else it may have either, so no replica is trusted, and the timeline goes on from the pageserver.
  */
 export function proposeHistory(
@@ -154,9 +177,12 @@ export function proposeHistory(
   const { highestLsn } = pageserver;
   const forkLsn = known.endLsn;
   const sides = sidesOf(known, logs);
-  const [side, other] = sides.filter(({ endLsn, log }) =>
-    log === undefined ? endLsn === highestLsn : log.commitLsn <= highestLsn && highestLsn <= log.flushLsn,
-  );
+  const proven = sides.filter(({ log }) => log !== undefined && hasTakenCommit(log, forkLsn, pageserver));
+  const standsAtEnd = ({ endLsn, log }: Side) =>
+    log === undefined
+      ? endLsn === highestLsn
+      : log.commitLsn <= highestLsn && highestLsn <= log.flushLsn && !differsFromPageserver(log);
+  const [side, other] = proven.length > 0 ? proven : sides.filter(standsAtEnd);
   if (side?.log !== undefined && other === undefined) return { ...keep(known, side.log, sides), decidedLsn: forkLsn };
   const lengths = sides.map(({ endLsn }) => endLsn - forkLsn);
   const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
@@ -168,7 +194,7 @@ export function proposeHistory(
   return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
 }
 
-/** The record's terms without the one that {@link proposeHistory} may have made up. On a seed that would restart a compute that is given up. */
+/** The baseline's terms without the one that {@link proposeHistory} may have made up. On a seed that would restart a compute that is given up. */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
   return (known?.terms ?? []).flatMap((each) => (each.lsn === forkLsn ? [] : each.term));
@@ -181,11 +207,13 @@ interface Side {
   readonly log: ReplicaStatus | undefined;
 }
 
-function sidesOf({ conflict = [], endLsn: forkLsn }: Baseline, logs: readonly ReplicaStatus[]): Side[] {
-  return conflict.map(({ term, lsn: firstLsn }) => {
-    const own = logs.filter(
-      (each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term,
-    );
+function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs: readonly ReplicaStatus[]): Side[] {
+  const areTwins = conflict[0]?.term === conflict[1]?.term;
+  return conflict.map(({ term, lsn: firstLsn }, at) => {
+    const own = logs
+      .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
+      // Of two sides with one term, the second has the fingerprint.
+      .filter((each) => !areTwins || hasBytes(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };
   });

@@ -10,9 +10,9 @@ import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
 // "The pageserver's position" in docs/internals/histories.md. Replicas that only the pageserver has shown to be hollow fit it again
-// after its crash. So they owe its position, as if they had committed it. The record cannot end there, because its terms are unknown.
+// after its crash. So they owe its position, as if they had committed it. The baseline cannot end there, because its terms are unknown.
 
-/** The position that the pageserver or a horizon shows, if neither the record nor a replica has it and the quorum is lost. */
+/** The position that the pageserver or a horizon shows, if neither the baseline nor a replica has it and the quorum is lost. */
 export function findOwedLsn(
   { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
   members: Members,
@@ -31,7 +31,7 @@ export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStat
   return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
-/** A member that does not respond may merely lag, and so owes nothing by itself. The record keeps `shownLsn` for its return. */
+/** A member that does not respond may merely lag, and so owes nothing by itself. The baseline keeps `shownLsn` for its return. */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnySilent ? shownLsn : INVALID_LSN);
@@ -44,7 +44,7 @@ function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: reado
   return ends.reduce(maxLsn, known?.endLsn ?? INVALID_LSN) < position;
 }
 
-/** The record with the owed commits counted as replaced, once a compute was elected before their end. */
+/** The baseline with the owed commits counted as replaced, once a compute was elected before their end. */
 export function withForgottenCommits(
   known: Baseline | undefined,
   { observation, recorded, ingested }: Pick<PlanInput, 'observation' | 'recorded' | 'ingested'>,

@@ -1,5 +1,5 @@
 import { PAGE_HEADER_BYTES_MAX } from '../history/history.ts';
-import type { Ingested } from '../history/ingested.ts';
+import { hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
@@ -14,8 +14,8 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether the replica was filled past the pageserver, which has taken none of that. A majority that has lost its votes can give a
- * new compute the very term of the old one, so no record tells that from a refill by the old one. Only the pageserver can.
+ * Whether a compute has filled the replica past the pageserver's position, and nothing shows yet that it continues the pageserver's
+ * WAL. Either the pageserver's last commit in that replica shows it, or the pageserver takes more.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -23,6 +23,7 @@ export function awaitsPageserver(
   ingested: Ingested | undefined,
 ): boolean {
   if (status === undefined || ingested?.shortfall === undefined) return false;
+  if (hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
   // The pageserver takes only what is committed.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;

@@ -1,5 +1,5 @@
 import { withAllMembers } from './baseline.ts';
-import { acceptLog, type Baseline, withReplacedEnd } from '../history/record.ts';
+import { acceptLog, type Baseline, withReplacedEnd, withReplacedSpan } from '../history/record.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
 import { deletersOf } from '../members/deletion.ts';
@@ -128,7 +128,10 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   const kept = forcedLog(planned);
   const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
-  const baseline = next === undefined ? undefined : withReplacedEnd(before.baseline, next, foreignLsn);
+  const baseline =
+    next === undefined
+      ? undefined
+      : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, foreignLsn));
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     // Nobody expects of a member what was given up.
@@ -150,14 +153,14 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   };
 }
 
-/** A replica that waits for its repair still has the commits that a decision gave up. Its successor does not owe them. */
+/** A replica that waits for its repair still has the commits that a decision gave up. The replica that replaces it does not owe them. */
 function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
   if (baseline?.decidedLsn === undefined) return log.commitLsn;
   const { kind, sharedLsn } = relate(baseline, log);
   return kind === 'Other' && sharedLsn < baseline.decidedLsn ? minLsn(log.commitLsn, sharedLsn) : log.commitLsn;
 }
 
-/** A hollow replica that has all of the record owes the pageserver's position, until a person gives that up. */
+/** A hollow replica that has all of the baseline owes the pageserver's position, until a person gives that up. */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
   const { owedLsn = INVALID_LSN, baseline } = planned;
@@ -175,7 +178,7 @@ export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }
 
-/** Whether a person has forced a donor. A rescue brings its own record. */
+/** Whether a person has forced a donor. A rescue brings its own baseline. */
 function isForced(plan: Plan): boolean {
   const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';
   const decision =
@@ -191,7 +194,7 @@ export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<K
   return { ...fields, startLsn, commitLsn, generation, endLsn, term, terms, readAtMs };
 }
 
-/** The record of an earlier release has no terms. What its replicas had committed is the most that is known. */
+/** The baseline of an earlier release has no terms. What its replicas had committed is the most that is known. */
 export function migrateBaseline(
   stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,
   replicas: Iterable<KnownPosition>,

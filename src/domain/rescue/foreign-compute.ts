@@ -3,10 +3,10 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
 import type { Replica } from '../replicas/replica-state.ts';
-import type { Term } from '../term.ts';
+import type { Term, TermLsn } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
-import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
-import { hasFed } from '../history/ingested.ts';
+import { reachesPageserver } from '../replicas/pageserver-position.ts';
+import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 
 // A compute whose history the pageserver does not have. A rescue must not take it over.
 
@@ -20,13 +20,11 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
 
 /** A compute that has more WAL sends some within this time. */
 export const REFILL_STALL_MS = 5_000;
-/** A pageserver that is connected takes WAL that continues its own within this time. */
-const REJECTION_MS = 10_000;
 
 /**
- * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The record shows
+ * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The baseline shows
  * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more. Or the
- * pageserver does, by taking none of its WAL.
+ * pageserver does, by having other commits.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
@@ -40,7 +38,7 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
   // A new compute on such disks passes the pageserver's position too, but cannot move it.
-  const unheeded = latestOf(reaching.filter((log) => isUnheeded(input, log)));
+  const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
     baseline !== undefined &&
@@ -48,9 +46,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline) &&
     !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
-  const rejected = replicas.flatMap((replica) => (isRejected(input, replica) ? (replica.status ?? []) : []));
   // Of several, only the last can still have its compute.
-  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || rejected.includes(log)))
+  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)))
     ?.lastLogTerm;
 }
 
@@ -60,17 +57,11 @@ export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Te
   return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
 }
 
-/** A term that the record lacks begins within the pageserver's WAL, and the pageserver streams from the replica without advancing. */
-function isRejected({ recorded, ingested, baseline, positionUnmovedMs }: Evidence, replica: Replica): boolean {
-  const { isRead, termHistory = [] } = replica.status ?? {};
-  if (isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
-  const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? 0n) && lsn < ingested.lowestLsn);
-  return isNew && awaitsPageserver(replica, recorded, ingested);
-}
-
-function isUnheeded({ ingested, positionUnmovedMs }: Evidence, log: ReplicaStatus): boolean {
-  if (log.isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
-  return log.compute === 'Streaming' && log.commitLsn > ingested.highestLsn;
+/** A term that the baseline lacks begins within the pageserver's WAL, and the pageserver has other WAL than that term wrote. */
+function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
+  const { termHistory = [], sharedCommit } = log;
+  const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
+  return differsFromPageserver(log) && termHistory.some(isNew);
 }
 
 function endsBeforePageserver(

@@ -3,7 +3,7 @@ import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-// Whole segments name no term, and neither does a pageserver. So only the record can show that remote storage may not continue
+// Whole segments name no term, and neither does a pageserver. So only the baseline can show that remote storage may not continue
 // the pageserver's history ("A rescue" in docs/internals/rescue.md).
 
 /** The pageserver's position, and the time of its last commit by the compute's clock. */
@@ -22,7 +22,7 @@ export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommi
   if (baseline === undefined) return false;
   const { replacedBytes = 0n, replacedEndLsn, commitLsn, readAtMs } = baseline;
   if (replacedBytes > 0n || replacedEndLsn !== undefined) return true;
-  // No commit of the recorded history is younger than the record.
+  // No commit of the recorded history is younger than the baseline.
   return last !== undefined && readAtMs > 0 && last.lsn <= commitLsn && last.atMs > readAtMs + CLOCK_LEAD_MS_MAX;
 }
 
@@ -38,7 +38,7 @@ export function hasFilledSegment(
   );
 }
 
-/** The last commit of a foreign term that a rescue gives up, if its segments stay in remote storage behind the seeds. */
+/** The last commit of a foreign term that a rescue gives up, if its segments stay in remote storage after the seeds. */
 export function foreignUploadEnd(
   replicas: readonly Pick<Replica, 'status'>[],
   rescue: { readonly phase: string; readonly lsn: Lsn; readonly foreignTerm: Term | undefined } | undefined,

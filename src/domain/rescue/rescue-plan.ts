@@ -11,6 +11,7 @@ import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
 import { hasWal, relate, soundEnd } from '../history/history.ts';
+import { differsFromPageserver } from '../history/ingested.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
@@ -30,13 +31,13 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
   readonly replaced?: readonly SafekeeperId[] | undefined;
   /** As the stored plan has it. */
   readonly lastCommit?: LastCommit | undefined;
-  /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
+  /** End of the whole segments in remote storage after every replica; 0 without any. Undefined when no replica could look. */
   readonly remoteLsn: Lsn | undefined;
-  /** Whether the record at the pageserver's position ends behind the relay's WAL, by the length in its header. */
+  /** Whether the record at the pageserver's position ends after the relay's WAL, by the length in its header. */
   readonly isNextRecordCut?: boolean | undefined;
   /** The configuration that a new replica needs; undefined when there is one, and it is not known. */
   readonly membership: Membership | undefined;
-  /** Members whose pod the operator can restart behind `restore`, which moves replicas to quarantine. */
+  /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
   readonly managed: readonly SafekeeperId[];
   /** Those of them whose pod would not come back. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
@@ -90,7 +91,7 @@ export interface RescuePlan {
   readonly lsn: Lsn;
   /** The least that the decision keeps; 0 in a rescue that an earlier release has begun. */
   readonly keepLsn: Lsn;
-  /** Branches that begin behind `lsn`, or in a history that was replaced. */
+  /** Branches that begin after `lsn`, or in a history that was replaced. */
   readonly lostBranches: readonly TimelineId[];
   /** The furthest position that is known to have been committed. */
   readonly committedLsn: Lsn;
@@ -100,7 +101,7 @@ export interface RescuePlan {
   readonly remoteLsn: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are planted. */
   readonly readsPartialSegments: boolean;
-  /** Whether a compute has shown its term on a replica. Behind seals none can. */
+  /** Whether a compute has shown its term on a replica. On sealed replicas none can. */
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
   readonly foreignTerm: Term | undefined;
@@ -168,7 +169,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // WAL behind a gap grows while its compute writes. The only decision, to retire the timeline, deletes none of it.
+  // WAL after a gap grows while its compute writes. The only decision, to retire the timeline, deletes none of it.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
@@ -290,7 +291,8 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
     const flushLsn = soundEnd(baseline, status);
     // Terms in which nothing was written do no harm.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
-    if (isOther || (status.lastLogTerm === foreignTerm && !isWitness(replica))) return [];
+    if (isOther || differsFromPageserver(status) || (status.lastLogTerm === foreignTerm && !isWitness(replica)))
+      return [];
     // A seed that an earlier rescue has left has nothing to give.
     if (isSeed(status, { lsn: status.timelineStartLsn, relayUntilLsn: undefined }) && !isWitness(replica)) return [];
     const fits =

@@ -60,7 +60,11 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   if (!isSaved(scene)) return forceUpload(scene);
   if (isRemoteWalForeign(scene)) return skipRemoteWal(rescue);
   const { remoteLsn = INVALID_LSN } = rescue;
-  const hasRemoteWal = !rescue.readsPartialSegments && remoteLsn > lsn;
+  // The file of such a replica has hidden the upload of that segment from the plan. Only a probe shows whether it fits the pageserver.
+  const isHidden = scene.replicas.some(
+    ({ status }) => hasWal(status) && status.flushLsn >= lsn - (lsn % BigInt(SEGMENT_BYTES)),
+  );
+  const hasRemoteWal = !rescue.readsPartialSegments && remoteLsn > lsn && !isHidden;
   return (
     awaitRefill(scene) ??
     enter(input, rescue, hasRemoteWal ? { phase: 'Replaying', lsn, remoteLsn } : { phase: 'Probing', lsn })

@@ -223,9 +223,17 @@ export class SafekeeperClient {
   }
 
   /** Undefined when the safekeeper does not have the timeline or this API. */
-  async walPlacement(timeline: TenantTimelineId, signal: AbortSignal): Promise<WalPlacement | undefined> {
+  async walPlacement(
+    timeline: TenantTimelineId,
+    signal: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<WalPlacement | undefined> {
     const response = await this.answer(
-      { method: 'GET', path: `/v1/debug_dump?${walPlacementQuery(timeline)}` },
+      {
+        method: 'GET',
+        path: `/v1/debug_dump?${walPlacementQuery(timeline)}`,
+        ...(timeoutMs !== undefined && { timeoutMs }),
+      },
       signal,
     );
     return response.status === 404 ? undefined : parseWalPlacement(timeline, this.expectOk(response));

@@ -31,7 +31,7 @@ export function storyOf(entry: RescueEntry, nowMs: number): StoryPart[] {
     .filter(({ texts }) => texts.length > 0);
 }
 
-/** `at 0/16E0028, last commit 02:14:07 UTC; without 7.7 KiB of committed WAL, seen at about 02:21:40 UTC` */
+/** `at 0/16E0028, last commit 02:14:07 UTC; without 7.7 KiB of committed WAL, written between 02:14:07 UTC and 02:21:40 UTC` */
 export function describePosition(entry: RescueEntry, nowMs: number): string {
   const { lsn, walLostBytes, times, lostBranches = [], phase, pageserverLsn, compute } = entry;
   const isPlan = phase === 'Planned';
@@ -44,7 +44,7 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
   const seen = times?.lastSeen === undefined ? '' : `about ${clockOf(times.lastSeen, nowMs)}`;
   const lost =
     walLostBytes > 0
-      ? `; without ${formatBytes(walLostBytes)} of committed WAL${seen === '' ? '' : `, last seen at ${seen}`}`
+      ? `; without ${formatBytes(walLostBytes)} of committed WAL${whenLost(entry, nowMs)}`
       : isPlan && seen !== '' && hasForgotten(entry)
         ? `; the replicas were last read at ${seen}`
         : '';
@@ -53,6 +53,17 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
       ? ''
       : `; cuts off ${countOf(lostBranches.length, 'branch', 'branches')}: ${lostBranches.slice(0, 3).join(', ')}`;
   return `at ${lsn}${kept}${lost}${branches}`;
+}
+
+/** A plan of an earlier release has only the time of the last read. That is not the lost commits' if another history has replaced them. */
+function whenLost({ times = {}, walReplacedBytes }: RescueEntry, nowMs: number): string {
+  const [after, until, seen] = [times.lostAfter, times.lostUntil, times.lastSeen].map((each) =>
+    each === undefined ? undefined : clockOf(each, nowMs),
+  );
+  if (after !== undefined && until !== undefined) return `, written between ${after} and ${until}`;
+  if (until !== undefined) return `, written before ${until}`;
+  if (after !== undefined) return `, written after ${after}`;
+  return seen === undefined || (walReplacedBytes ?? 0) > 0 ? '' : `, last seen at about ${seen}`;
 }
 
 function whatIsLeft({
@@ -146,7 +157,10 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
 function untilWhen(entry: RescueEntry): string | false {
   const [{ survivor }, begun] = [entry, rescueOf(entry)];
   const isOpen = begun === undefined || mayCancel(begun);
-  return isOpen && `with ${MENTIONS.cancelRescue}, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
+  return (
+    isOpen &&
+    `with ${MENTIONS.cancelRescue}, until ${survivor === undefined ? 'the pageserver has all WAL that is left' : 'the copying begins'}`
+  );
 }
 
 /** Whether the pageserver has started since its last commit, and may have had later ones. A survivor's position does not rule that out. */

@@ -17,8 +17,12 @@ export function* checkForks(world: World, knowledge: Knowledge): Generator<Findi
       .filter(neon.isReachable)
       .flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
     const { commits, named = EMPTY_LOG } = knowledge.of(timeline);
-    const evidence = isHushed ? [...commits.read.values(), named, ...replicas.map(committedOf)] : [];
-    const shows = evidence.some((log) => replicas.some((each) => differ(log, committedOf(each), commonLengthByTerms)));
+    const differs = (logs: Log[], compare: typeof commonLength) =>
+      isHushed && logs.some((log) => replicas.some((each) => differ(log, committedOf(each), compare)));
+    // Of what the operator has read it has a fingerprint, so equal terms hide nothing.
+    const shows =
+      differs([...commits.read.values()], commonLength) ||
+      differs([named, ...replicas.map(committedOf)], commonLengthByTerms);
     const shownS = knowledge.watched(`${timeline.name} shows a fork`, shows);
     if (knowledge.watched(`${timeline.name} is safe with a fork`, isHushed) <= ROUND_S) continue;
     yield {

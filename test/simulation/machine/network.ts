@@ -1,5 +1,6 @@
 import { allowManyListeners } from '../../../src/base/deadline.ts';
 import { Failure } from '../../../src/base/failure.ts';
+import { limits } from '../../../src/base/limits.ts';
 import type { HttpRequest, HttpResponse, HttpStream } from '../../../src/http/client.ts';
 import type { HttpConnections } from '../../../src/http/renewable-client.ts';
 import type { Random } from './random.ts';
@@ -10,6 +11,9 @@ export interface Request extends Pick<HttpRequest, 'method' | 'headers' | 'body'
   readonly query: string;
   /** The client no longer waits for the response. */
   isAbandoned: boolean;
+  /** Whether it compares the bytes of histories, and whether it takes no time: see `Setup.slowDigests`. */
+  readonly isFingerprint?: boolean;
+  readonly isInstant?: boolean;
 }
 
 export interface Response {
@@ -40,6 +44,7 @@ const KEEPALIVE_MS = 70_000;
 export class Network {
   /** The share of messages that is lost, and the share that is late. */
   readonly faults = { lost: 0, late: 0 };
+  hasSlowDigests = false;
   /** Told of each request when its server has handled it. */
   readonly observers = new Set<(request: HttpRequest, reply: Reply) => void>();
   /** Scripts may put something in front of a server. */
@@ -75,7 +80,10 @@ export class Network {
   private exchange(sent: HttpRequest, signal: AbortSignal): Promise<Response & HttpResponse> {
     const { method, url, timeoutMs } = sent;
     const [, origin = '', path = '', query = ''] = /^(\w+:\/\/[^/]+)([^?]*)\??(.*)$/.exec(url) ?? [];
-    const request: Request = { ...sent, path, query, isAbandoned: false };
+    const isFingerprint = timeoutMs === limits.fingerprintTimeoutMs;
+    const isInstant = isFingerprint && !this.hasSlowDigests;
+    const request: Request = { ...sent, path, query, isAbandoned: false, isFingerprint, isInstant };
+    const carry = (arrive: () => void, reset: () => void) => (isInstant ? arrive() : this.carry(arrive, reset));
     const serve = this.connect(origin);
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
@@ -94,9 +102,9 @@ export class Network {
       const respond = (reply: Reply) => {
         for (const observe of this.observers) observe(sent, reply);
         if (reply === 'Dropped') return;
-        if (reply === 'Reset') return this.carry(onReset, onReset);
+        if (reply === 'Reset') return carry(onReset, onReset);
         const headers = { date: this.httpDate() };
-        this.carry(() => {
+        carry(() => {
           end();
           resolve({ headers, ...reply });
         }, onReset);
@@ -104,7 +112,7 @@ export class Network {
       const timeout = this.time.after(timeoutMs, onTimeout);
       allowManyListeners(signal);
       signal.addEventListener('abort', onAbort);
-      this.carry(() => {
+      carry(() => {
         const reply = this.proxyOf(origin)?.serve(request, serve) ?? serve(request);
         if (reply instanceof Promise) void reply.then(respond);
         else respond(reply);

@@ -11,6 +11,7 @@ import { Timeline } from './timeline.ts';
 
 export interface NeonOptions {
   readonly savesAtOnce?: boolean;
+  readonly hidesBytes?: boolean;
   /** `OnSafekeepers`: timelines have them, but `neon.safekeepers` of computes does not begin with `g#N:`. */
   readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';
   /** From before June 2025: they never say "deleted", and a pull overrides a deletion. */

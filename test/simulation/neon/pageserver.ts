@@ -3,7 +3,8 @@ import { type Author, authorAt, type Log } from './log.ts';
 import type { Neon } from './neon.ts';
 import type { Replica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
-import { bytesAt, formatPosition, refusal, SEGMENT_BYTES, positionAt } from './wire.ts';
+import { numberOf } from './wal-bytes.ts';
+import { bytesAt, formatPosition, parsePosition, refusal, SEGMENT_BYTES, positionAt } from './wire.ts';
 
 export const PAGESERVER_URL = 'http://pageserver.invalid:9898';
 
@@ -17,8 +18,6 @@ interface Position {
   log: Log;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
-  /** When each of them was committed. */
-  readonly timesMs: number[];
 }
 
 /** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
@@ -62,7 +61,6 @@ export class Pageserver {
         memory: 1,
         uploaded: 1,
         log: timeline.acknowledged,
-        timesMs: [],
         authors: [undefined, authorAt(timeline.acknowledged, 1)],
       });
       timeline.remoteEnd ??= 0;
@@ -120,13 +118,13 @@ export class Pageserver {
       Object.assign([], Object.fromEntries(Object.entries(items).slice(-recordCount)));
     for (const [timeline, position] of this.positions) {
       if (timeline.isDeleted) this.positions.delete(timeline);
-      else Object.assign(position, { authors: tail(position.authors), timesMs: tail(position.timesMs) });
+      else Object.assign(position, { authors: tail(position.authors) });
     }
     const kept = new Set([...this.positions.values()].flatMap(({ authors }) => authors));
     for (const author of this.commitTimesMs.keys()) if (!kept.has(author)) this.commitTimesMs.delete(author);
   }
 
-  readonly serve: Server = ({ method, path, body = '' }) => {
+  readonly serve: Server = ({ method, path, query, body = '' }) => {
     if (this.isDown) return 'Dropped';
     const tenant = `/v1/tenant/${TENANT_ID}`;
     if (path === '/v1/tenant') return json([{ id: TENANT_ID, generation: 1, state: { slug: 'Active' } }]);
@@ -138,7 +136,8 @@ export class Pageserver {
         offloaded: infos.map(({ ancestor_lsn, ...info }) => ({ ...info, ancestor_retain_lsn: ancestor_lsn })),
       });
     }
-    if (path.endsWith('/get_timestamp_of_lsn')) return this.timeOf(this.neon.timeline(path.split('/').at(-2))!);
+    if (path.endsWith('/get_timestamp_of_lsn'))
+      return this.timeOf(this.neon.timeline(path.split('/').at(-2))!, parsePosition(query.slice('lsn='.length)));
     if (path === `${tenant}/config`)
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.checkpointTimeout } });
     if (path.endsWith('/layer')) return json({ in_memory_layers: [{}] });
@@ -170,12 +169,24 @@ export class Pageserver {
     };
   }
 
-  private timeOf(timeline: Timeline) {
-    const { timesMs, memory } = this.of(timeline);
-    return {
-      ...(timesMs[memory] ? json(new Date(timesMs[memory]).toISOString()) : refusal(412, 'not found')),
-      headers: this.headers,
-    };
+  /** The microseconds differ by author and position. */
+  commitTimeUs(author: object, position: number): bigint {
+    const timesMs = this.commitTimesMs.get(author) ?? [];
+    this.commitTimesMs.set(author, timesMs);
+    timesMs[position] ??= this.neon.time.wallMs;
+    return (
+      BigInt(Math.floor(timesMs[position])) * 1_000n + BigInt((numberOf(this.neon, author) * 131 + position) % 1_000)
+    );
+  }
+
+  private timeOf(timeline: Timeline, asked: number) {
+    const { authors, memory } = this.of(timeline);
+    const position = Math.floor(asked);
+    const author = position > 1 && position <= memory ? authors[position] : undefined;
+    if (author === undefined) return { ...refusal(412, 'not found'), headers: this.headers };
+    const timeUs = this.commitTimeUs(author, position);
+    const written = new Date(Number(timeUs / 1_000n)).toISOString().replace('Z', `${timeUs}Z`.slice(-4));
+    return { ...json(written), headers: this.headers };
   }
 
   private infoOf(timeline: Timeline) {
@@ -231,8 +242,7 @@ export class Pageserver {
     position.log = log;
     while (position.memory + 1 <= commit) {
       const author = authorAt(log, ++position.memory);
-      if (authors[position.memory] !== author)
-        position.timesMs[position.memory] = this.commitTimesMs.get(author!)?.[position.memory] ?? this.neon.time.wallMs;
+      if (author !== undefined) this.commitTimeUs(author, position.memory);
       authors[position.memory] = author;
     }
   }

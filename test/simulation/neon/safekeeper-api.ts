@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } from '../machine/network.ts';
 import { lastTermOf } from './log.ts';
 import { allOf, type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Neon } from './neon.ts';
 import { adopt, type Process, type Replica, type Safekeeper, seedReplica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
+import { digestOfByte, fingerprintOf } from './wal-bytes.ts';
 import {
   bytesAt,
   describeMembership,
@@ -13,7 +13,6 @@ import {
   membershipJson,
   parseMembership,
   parsePosition,
-  positionAt,
   positionsOf,
   refusal,
   SEGMENT_BYTES,
@@ -42,7 +41,7 @@ export class SafekeeperApi {
     if (process === undefined) return safekeeper.initContainer?.serve(request) ?? 'Reset';
     if (process !== safekeeper.process) return 'Reset';
     if (safekeeper.refusesWrites && request.method !== 'GET') return { status: 502, text: 'Bad Gateway' };
-    neon.advance();
+    if (!request.isInstant) neon.advance();
     switch (request.path) {
       case '/v1/status':
         return json({ id: safekeeper.id });
@@ -75,7 +74,8 @@ export class SafekeeperApi {
     return [...this.safekeeper.disk].filter(([, { isCorrupt }]) => !isCorrupt);
   }
 
-  private serveTimeline({ path, query, body = '' }: Request): Response {
+  private serveTimeline(request: Request): Response {
+    const { path, query, body = '' } = request;
     const { neon, safekeeper } = this;
     const [, id, action = 'status'] = TIMELINE_PATH.exec(path) ?? [];
     const timeline = neon.timeline(id);
@@ -97,8 +97,8 @@ export class SafekeeperApi {
       case 'membership':
         return this.switchMembership(replica, parseMembership(JSON.parse(body)));
       case 'digest':
-        return canRead(timeline, replica, query)
-          ? json({ sha256: digestOf(this.neon, timeline, replica, query) })
+        return canRead(timeline, replica, query) && !(request.isFingerprint && neon.options.hidesBytes)
+          ? json({ sha256: digestOf(this.neon, timeline, replica, request) })
           : refusal(500, 'WAL segment is not found');
       case 'control_file':
         return this.patch(replica, JSON.parse(body).updates);
@@ -241,17 +241,10 @@ function canRead({ remoteEnd }: Timeline, { damage, log, start = 0 }: Replica, q
   return until <= remoteEnd || (hasFiles && segmentOf(bytesAt(until) - 1) <= segmentOf(bytesAt(log.end)));
 }
 
-/** The only bytes that exist are those of `xl_prev`. At the pageserver's position, another history has the middle of a record. */
-function digestOf({ pageserver }: Neon, timeline: Timeline, replica: Replica, query: string): string {
-  const bytesOf = (name: string) => bytesAt(parsePosition(new URLSearchParams(query).get(name)!));
-  const from = bytesOf('from_lsn');
-  const position = Math.floor(positionAt(from));
-  const offset = from - bytesAt(position) - 8;
-  if (pageserver === undefined || bytesOf('until_lsn') !== from + 1 || offset < 0 || offset >= 8) return 'a'.repeat(64);
-  const link = Buffer.from(timeline.rowBytes);
-  if (position !== pageserver.of(timeline).memory || !pageserver.contradicts(timeline, replica))
-    link.writeBigUInt64LE(BigInt(bytesAt(position - 1)));
-  return createHash('sha256')
-    .update(link.subarray(offset, offset + 1))
-    .digest('hex');
+function digestOf(neon: Neon, timeline: Timeline, replica: Replica, { query, isFingerprint }: Request): string {
+  const [from = 0, until = 0] = ['from_lsn', 'until_lsn'].map((name) =>
+    bytesAt(parsePosition(new URLSearchParams(query).get(name)!)),
+  );
+  if (until === from + 1) return digestOfByte(neon, timeline, replica, from) ?? 'a'.repeat(64);
+  return isFingerprint ? fingerprintOf(neon, replica, until) : 'a'.repeat(64);
 }

@@ -1,5 +1,5 @@
 import { annotations } from '../../../src/api/names.ts';
-import { ROUND_S } from '../checks/record.ts';
+import { ROUND_S, STORE_S } from '../checks/record.ts';
 import { rescueOf } from '../checks/truth.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
@@ -73,6 +73,31 @@ export const LOST_QUORUM_ACTIONS = {
     await world.pass(pick([5, 20]));
     if (pick([true, true, false])) timeline.compute = undefined;
     return `all goes back by ${segmentCount} segments of ${timeline.name}, and a new compute ${timeline.compute ? 'writes' : 'has written'}`;
+  },
+
+  /** While no operator runs, all volumes go back to before an election. The next compute gets that very term at that very position. */
+  async repeatTerm(world, { timeline, pick }) {
+    const { neon, pageserver, operator, inService } = world;
+    timeline.compute = undefined;
+    await world.pass(5);
+    pageserver?.upload();
+    world.backUp();
+    neon.startCompute(timeline);
+    await world.pass(pick([5, 20]));
+    timeline.compute = undefined;
+    await world.pass(ROUND_S + STORE_S + 10);
+    operator.kill();
+    for (const each of neon.liveTimelines) each.compute = undefined;
+    const crashes = pick([true, true, false]);
+    if (crashes) pageserver?.crash();
+    for (const each of inService) world.deletePod(each);
+    for (const each of inService) world.rollBack(each);
+    neon.emit('fault');
+    neon.startCompute(timeline);
+    await world.pass(pick([10, 40, 40]));
+    if (pick([true, false])) timeline.compute = undefined;
+    operator.start();
+    return `all volumes go back, ${crashes ? 'the pageserver crashes, ' : ''}and a second compute gets the last term of ${timeline.name}`;
   },
 } satisfies Actions;
 

@@ -318,7 +318,7 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): K
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
 }
 
-/** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. Other replicas need a new check. */
+/** A crash can take the pageserver back to the position of the last reading, and leave only a branch that begins after it. Other replicas need a new check. */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;
 }

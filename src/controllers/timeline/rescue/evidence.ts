@@ -6,9 +6,12 @@ import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/mem
 import { answersOf, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/history/history.ts';
+import type { Ingested } from '../../../domain/history/ingested.ts';
+import type { Holder } from '../../../domain/history/windows.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
+import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
 import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
@@ -73,7 +76,7 @@ export async function findLastingTombstones(
 
 /**
  * See `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs no access to
- * the bucket. A replica with a file of the segment in question cannot look behind it.
+ * the bucket. A replica with a file of the segment in question cannot see the upload of that segment.
  */
 export async function findRemoteWal(
   { observation, cluster, timeline, record }: Observed,
@@ -109,11 +112,10 @@ export async function findRemoteWal(
   };
   const isShadowed = hasFile(reader.status);
   let last = end / size + (isShadowed ? 1n : 0n);
-  // Safekeepers tell each other how far they have uploaded.
-  const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
   try {
-    if (!(await exists(last)))
-      return !isShadowed ? INVALID_LSN : announced > end && announced % size === 0n ? announced : undefined;
+    if (!(await exists(last))) return isShadowed ? announcedEnd(replicas, end, size) : INVALID_LSN;
+    if (!isShadowed && (await missesPageserver({ cluster, timeline }, reader, end, pageserver, signal)))
+      return INVALID_LSN;
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
     for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
     // A compute may have filled the replica meanwhile, which has then read its own files.
@@ -127,7 +129,25 @@ export async function findRemoteWal(
   }
 }
 
-/** The segment behind `end` in which the timeline has begun again. It has zeros before that start, which no pageserver gets past. */
+/** Safekeepers tell each other how far they have uploaded. */
+function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigint): Lsn | undefined {
+  const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
+  return announced > end && announced % segmentBytes === 0n ? announced : undefined;
+}
+
+/** Whether the uploads are of a history in which no record begins where the pageserver stands. */
+async function missesPageserver(
+  observed: Pick<Observed, 'cluster' | 'timeline'>,
+  { id, status }: Holder,
+  end: Lsn,
+  { lowestLsn }: Ingested,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const readByte = byteReaderOf(observed, id, signal, limits.fingerprintTimeoutMs);
+  return end === lowestLsn && (await isWithinRecord(readByte, end, status.walSegmentSize)) === true;
+}
+
+/** The segment after `end` in which the timeline has begun again. It has zeros before that start, which no pageserver gets past. */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
   const hasZeros = startLsn > end + PAGE_HEADER_BYTES_MAX && startLsn % segmentBytes > PAGE_HEADER_BYTES_MAX;
@@ -158,10 +178,11 @@ export function byteReaderOf(
   { cluster, timeline }: Pick<Observed, 'cluster' | 'timeline'>,
   id: SafekeeperId,
   signal: AbortSignal,
+  timeoutMs: number = limits.probeTimeoutMs,
 ) {
   const client = cluster.safekeepers.get(id)?.client;
   return async (from: Lsn) => {
-    const digest = await client?.walDigest(timeline, { from, until: lsn(from + 1n) }, limits.probeTimeoutMs, signal);
+    const digest = await client?.walDigest(timeline, { from, until: lsn(from + 1n) }, timeoutMs, signal);
     return digest === undefined ? undefined : byteOfDigest(digest);
   };
 }

@@ -1,10 +1,10 @@
 import { annotations } from '../../../api/names.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
-import { formatLsn, minLsn, parseLsn } from '../../../domain/lsn.ts';
+import { parseLsn } from '../../../domain/lsn.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
-import type { RescueInput, RescuePlan, StorageReader } from '../../../domain/rescue/rescue-plan.ts';
+import { type RescueInput, type RescuePlan, type StorageReader } from '../../../domain/rescue/rescue-plan.ts';
 import { proposeHistory } from '../../../domain/replicas/conflict.ts';
 import { showsNothingAfter, wasAtRest } from '../../../domain/rescue/last-commits.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -114,31 +114,6 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
     signal.throwIfAborted();
     return false;
   }
-}
-
-/** The times for a plan that goes on at `at`. Those of the stored plan stay while it says the same. */
-export async function findTimes(
-  { cluster, timeline, status }: Observed,
-  input: RescueInput,
-  plan: RescuePlan,
-  signal: AbortSignal,
-) {
-  const { pageserver, baseline } = input;
-  const stored =
-    status.rescue?.id === plan.id && status.rescue.lsn === formatLsn(plan.lsn) ? status.rescue.times : undefined;
-  if (stored?.pageserverStarted !== undefined) return stored;
-  const read = async () => {
-    if (pageserver.kind !== 'Position') return undefined;
-    const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
-    return await shard?.client.timesOf(shard, timeline.timelineId, minLsn(plan.lsn, pageserver.lowestLsn), signal);
-  };
-  const { lastCommitMs, startedMs } = (await read().catch(() => undefined)) ?? {};
-  const format = (ms = 0) => (ms > 0 ? new Date(ms).toISOString() : undefined);
-  return {
-    lastKept: format(lastCommitMs),
-    lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
-    pageserverStarted: format(startedMs),
-  };
 }
 
 /** It is judged when the loss shows, and holds as long as no later WAL does. */

@@ -20,7 +20,6 @@ import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
 import {
-  findTimes,
   gatherInput,
   isDeletedAtPageserver,
   judgeRest,
@@ -31,6 +30,7 @@ import {
   readPageserver,
 } from './input.ts';
 import { voidOldHorizons } from './old-horizons.ts';
+import { findTimes } from './times.ts';
 import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
 import {

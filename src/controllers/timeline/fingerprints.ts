@@ -1,0 +1,126 @@
+import { describeError, Failure } from '../../base/failure.ts';
+import { limits } from '../../base/limits.ts';
+import { DIGEST_HEX_DIGITS, type Fingerprint, type WalWindow } from '../../domain/fingerprint.ts';
+import {
+  disputedWindows,
+  hasWindow,
+  type Holder,
+  isOutvoted,
+  type Remembered,
+  windowsToRead,
+} from '../../domain/history/windows.ts';
+import { maxLsn, minLsn } from '../../domain/lsn.ts';
+import { type Answer, answersOf, type Observation } from '../../domain/observation.ts';
+import { recall } from '../../domain/replicas/timeline-facts.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
+import { keeps, type RecordVerdict } from '../../recovery/compare-wal.ts';
+import { checkMemberRecords } from '../../recovery/member-records.ts';
+import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
+import { segmentNumber, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
+import type { ReconcileContext } from './steps.ts';
+
+// "The fingerprint" in docs/internals/histories.md.
+
+/** Adds fingerprints to the statuses. A replica that fails to hash WAL on its own disk counts as one that has not responded. */
+export async function withFingerprints(
+  context: ReconcileContext,
+  observation: Observation,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const { record, status, rescue } = context;
+  const isRescued = status.rescue?.phase === 'Planned' || isUnderWay(rescue);
+  const known = { ...recall(record.memberFacts, record.positions), isRescued };
+  const holders = answersOf(observation);
+  const windows = windowsToRead(known, holders);
+  if (windows.length === 0) return observation;
+
+  const answers = new Map<Holder['id'], Answer>();
+  const read = async (holder: Holder): Promise<Holder[]> => {
+    try {
+      const fingerprints = await readFingerprints(context, known, holder, windows, signal);
+      return [{ ...holder, status: { ...holder.status, fingerprints } }];
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof Failure)) throw error;
+      answers.set(holder.id, { kind: 'Unknown', problem: `it does not hash its WAL: ${describeError(error)}` });
+      return [];
+    }
+  };
+  const all = (await Promise.all(holders.map(read))).flat();
+  for (const holder of all) {
+    const damaged = await findDamaged(context, known, holder, all, signal);
+    const fingerprints = (holder.status.fingerprints ?? []).filter((each) => !damaged.includes(each));
+    answers.set(holder.id, { kind: 'Status', status: { ...holder.status, fingerprints } });
+  }
+  return new Map([...observation].map(([id, each]) => [id, { ...each, answer: answers.get(id) ?? each.answer }]));
+}
+
+async function readFingerprints(
+  { cluster, timeline, clock }: ReconcileContext,
+  { baseline }: Remembered,
+  { id, status }: Holder,
+  windows: readonly WalWindow[],
+  signal: AbortSignal,
+): Promise<Fingerprint[]> {
+  const client = cluster.safekeepers.get(id)?.client;
+  // A safekeeper reads from remote storage what it has removed. That may still have the segments of a replaced history.
+  const readable = windows.filter(
+    (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
+  );
+  if (client === undefined || readable.length === 0) return [];
+  const timeoutMs = limits.fingerprintTimeoutMs;
+  // A digest would download an offloaded timeline. One with a compute is never offloaded.
+  if (status.computes === 0 && (await client.walPlacement(timeline, signal, timeoutMs))?.isOffloaded !== false)
+    return [];
+  const read = async ({ fromLsn, lsn }: WalWindow): Promise<Fingerprint[]> => {
+    const range = { from: fromLsn, until: lsn };
+    const answer = await client.walDigest(timeline, range, timeoutMs, signal).catch((error: unknown) => {
+      // Slow remote storage must not make a healthy replica unreachable.
+      if (signal.aborted || keeps(status, fromLsn)) throw error;
+    });
+    if (answer?.kind !== 'Read') return [];
+    if (!/^[0-9a-f]{64}$/.test(answer.sha256)) throw new Failure('UnexpectedAnswer', 'its digest is no SHA-256');
+    const digest = BigInt(`0x${answer.sha256.slice(0, DIGEST_HEX_DIGITS)}`);
+    return [{ fromLsn, lsn, digest, readAtMs: clock.wallTimeMs() }];
+  };
+  return (await Promise.all(readable.map(read))).flat();
+}
+
+/** Its fingerprints that differ because of damage. They say nothing about its history, and the scrub reports the damage. */
+async function findDamaged(
+  context: ReconcileContext,
+  known: Remembered,
+  holder: Holder,
+  all: readonly Holder[],
+  signal: AbortSignal,
+): Promise<Fingerprint[]> {
+  // Such a replica is in doubt already, and the check reads up to two segments.
+  if (known.recorded.get(holder.id)?.isHollow === true) return [];
+  const damaged: Fingerprint[] = [];
+  for (const own of disputedWindows(known.baseline, holder, all)) {
+    const verdict = await checkWindow(context, holder, own, signal);
+    if (verdict === 'Unknown' ? isOutvoted(known, holder, own, all) : verdict !== 'Sound') damaged.push(own);
+  }
+  return damaged;
+}
+
+/** Checksums can only be followed from the start of a segment. */
+async function checkWindow(
+  { cluster, timeline, clock }: ReconcileContext,
+  { id, status }: Holder,
+  window: WalWindow,
+  signal: AbortSignal,
+): Promise<RecordVerdict> {
+  const client = cluster.safekeepers.get(id)?.client;
+  // The WAL port sends only what the replica knows to be committed.
+  if (client === undefined || status.commitLsn < window.lsn) return 'Unknown';
+  const size = status.walSegmentSize;
+  let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);
+  while (from < window.lsn) {
+    const until = minLsn(window.lsn, segmentEnd(from, size));
+    const verdict = await checkMemberRecords({ client, status }, timeline, { from, until }, clock, signal);
+    if (verdict !== 'Sound') return verdict;
+    from = until;
+  }
+  return 'Sound';
+}

@@ -1,0 +1,99 @@
+import { Failure } from '../../base/failure.ts';
+import { limits } from '../../base/limits.ts';
+import { judgeCommitTime, type SharedCommit } from '../../domain/fingerprint.ts';
+import { hasWal, relate } from '../../domain/history/history.ts';
+import type { Holder } from '../../domain/history/windows.ts';
+import { type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
+import { answersOf, type Observation } from '../../domain/observation.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
+import { findLastCommit } from '../../safekeeper/wal/last-commit.ts';
+import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
+import { byteReaderOf } from './rescue/evidence.ts';
+import type { ReconcileContext } from './steps.ts';
+
+// "The pageserver's last commit" in docs/internals/histories.md.
+
+/** A page header, and the start of a record up to its link to the previous one. */
+const RECORD_START_BYTES_MAX = 56n;
+
+/** A pageserver counts the padding after a record. */
+const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
+
+/** While the history is in doubt, adds to each status whether the pageserver has that replica's commits. */
+export async function withPageserverCommits(
+  context: ReconcileContext,
+  observation: Observation,
+  ingestedLsn: Lsn | undefined,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const { tracking } = context;
+  if (ingestedLsn === undefined || !isHistoryInDoubt(context, observation)) {
+    tracking.keepSharedCommits(undefined);
+    return observation;
+  }
+  const [before, found] = [tracking.sharedCommits, new Map<string, SharedCommit>()];
+  const compared = new Map(observation);
+  // One after the other, because replicas with equal bytes share one answer.
+  for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
+    const { id, status } = holder;
+    const position = minLsn(ingestedLsn, recordEnd(status.flushLsn));
+    const key = keyOf(context, holder, position);
+    const sharedCommit =
+      found.get(key) ?? before?.get(key) ?? (await compare(context, holder, position, signal).catch(ignoreFailure));
+    signal.throwIfAborted();
+    const reading = observation.get(id);
+    if (sharedCommit === undefined || reading === undefined) continue;
+    found.set(key, sharedCommit);
+    compared.set(id, { ...reading, answer: { kind: 'Status', status: { ...status, sharedCommit } } });
+  }
+  tracking.keepSharedCommits(found);
+  return compared;
+}
+
+/** Already the first plan of a rescue needs the answers, or it could give up the history that the pageserver has. */
+function isHistoryInDoubt({ status, rescue, record }: ReconcileContext, observation: Observation): boolean {
+  if (status.rescue?.phase === 'Planned' || isUnderWay(rescue)) return true;
+  const { baseline } = record.positions;
+  if (baseline === undefined) return false;
+  return (
+    baseline.conflict !== undefined ||
+    answersOf(observation).some((each) => relate(baseline, each.status).kind === 'Other')
+  );
+}
+
+/** An answer holds while the pageserver runs, and the replica has the same bytes. */
+function keyOf({ cluster, timeline }: ReconcileContext, { id, status }: Holder, position: Lsn): string {
+  const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
+  const digests = (status.fingerprints ?? []).map((each) => `${each.lsn}:${each.digest}`);
+  return [startedMs, position, status.flushLsn, status.lastLogTerm, ...(digests.length > 0 ? digests : [id])].join(' ');
+}
+
+async function compare(
+  context: ReconcileContext,
+  { id, status }: Holder,
+  position: Lsn,
+  signal: AbortSignal,
+): Promise<SharedCommit | undefined> {
+  const { cluster, timeline } = context;
+  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+  const { timelineStartLsn: startLsn, flushLsn: endLsn, walSegmentSize: segmentBytes } = status;
+  if (shard === undefined || position <= startLsn) return undefined;
+  const timeAt = async (at: Lsn) =>
+    (await shard.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs)).lastCommitUs;
+  const latestUs = await timeAt(position);
+  if (latestUs === undefined) return undefined;
+  const readByte = byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs);
+  const commit = await findLastCommit({ startLsn, endLsn, segmentBytes, readByte }, position);
+  if (commit === undefined) {
+    // A pageserver stands only at the end of a record.
+    const isWithin =
+      endLsn >= position + RECORD_START_BYTES_MAX && (await isWithinRecord(readByte, position, segmentBytes));
+    return { continuity: isWithin === true ? 'No' : 'Unknown', lsn: position, askedLsn: position };
+  }
+  const earlierUs = commit.timeUs < latestUs ? await timeAt(commit.lsn) : undefined;
+  return { continuity: judgeCommitTime(commit.timeUs, latestUs, earlierUs), lsn: commit.lsn, askedLsn: position };
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof Failure)) throw error;
+}

@@ -1,0 +1,56 @@
+import type { RescueEntry } from '../../../api/rescue.ts';
+import { limits } from '../../../base/limits.ts';
+import { lastCommitSeenMs, type ReplacedSpan, withReplacedSpan } from '../../../domain/history/record.ts';
+import { formatLsn, type Lsn, minLsn } from '../../../domain/lsn.ts';
+import { lostBytesOf, type RescueInput, type RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
+import type { Observed } from '../steps.ts';
+
+// What the positions of a plan mean in time.
+
+/** Those of the stored plan stay while it says the same. */
+export async function findTimes(
+  { cluster, timeline, status, record }: Observed,
+  input: RescueInput,
+  plan: RescuePlan,
+  signal: AbortSignal,
+): Promise<NonNullable<RescueEntry['times']>> {
+  const { pageserver, baseline } = input;
+  const stored =
+    status.rescue?.id === plan.id && status.rescue.lsn === formatLsn(plan.lsn) ? status.rescue.times : undefined;
+  if (stored?.pageserverStarted !== undefined) return stored;
+  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+  const read = async (at: Lsn, timeoutMs?: number) => {
+    if (pageserver.kind !== 'Position' || shard === undefined) return undefined;
+    const position = minLsn(at, pageserver.lowestLsn);
+    return await shard.client.timesOf(shard, timeline.timelineId, position, signal, timeoutMs).catch(() => undefined);
+  };
+  const kept = await read(plan.lsn);
+  const times = {
+    lastKept: format(kept?.lastCommitMs),
+    lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
+    pageserverStarted: format(kept?.startedMs),
+  };
+  if (lostBytesOf(plan) === 0n || baseline === undefined) return times;
+  if (plan.replacedBytes === 0n) {
+    const lostUntil = plan.committedLsn <= baseline.endLsn ? format(lastCommitSeenMs(baseline)) : undefined;
+    return { ...times, lostAfter: times.lastKept, lostUntil };
+  }
+  const span = withReplacedSpan(record.positions.baseline, baseline).replacedSpan;
+  if (span === undefined) return times;
+  // Both histories have the WAL before the span, so the pageserver knows its time whichever it has.
+  const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
+  return {
+    ...times,
+    lostAfter: format(shared?.lastCommitMs),
+    lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
+  };
+}
+
+/** Otherwise the plan gives up the other history, or both, and nobody has noted when that one ended. */
+function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
+  return lostBytesOf(plan) === untilLsn - fromLsn;
+}
+
+function format(ms = 0): string | undefined {
+  return ms > 0 ? new Date(ms).toISOString() : undefined;
+}

@@ -1,0 +1,113 @@
+import { type Fingerprint, hasBytes, isSameWindow, type WalWindow, WINDOW_BYTES } from '../fingerprint.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
+import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
+import { hasWal, writerAt } from './history.ts';
+import type { Baseline } from './record.ts';
+
+// Which bytes of which replicas the operator has hashed ("The fingerprint" in docs/internals/histories.md).
+
+export interface Holder {
+  readonly id: SafekeeperId;
+  readonly status: ReplicaStatus;
+}
+
+/** What the operator knew of the timeline before this read. */
+export interface Remembered {
+  readonly baseline: Baseline | undefined;
+  readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
+  /** Whether a rescue is planned or under way. It may choose any replica, so each is compared with all others. */
+  readonly isRescued: boolean;
+}
+
+/**
+ * The windows to read: the baseline's own, so that no other history can extend it, and a new one at the highest commit. None while no
+ * replica has changed, so an idle timeline costs no request.
+ */
+export function windowsToRead(known: Remembered, all: readonly Holder[]): WalWindow[] {
+  const { baseline, isRescued } = known;
+  const holders = all.filter(({ status }) => hasWal(status));
+  const isWritten = holders.some(({ status }) => status.compute === 'Streaming');
+  if (!holders.some((each) => hasChanged(known, each) || (isWritten && baseline?.fingerprint === undefined))) return [];
+  const endLsn = baseline?.endLsn ?? INVALID_LSN;
+  const highestLsn = holders.map(({ status }) => committedEnd(status)).reduce(maxLsn);
+  // A window that only one replica has could not be told from damage on that replica.
+  const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
+  const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
+  const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
+  // A replica that returns may end before the baseline's window, with commits of another history.
+  const strangers = holders.filter(
+    (each) =>
+      isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
+  );
+  const ends = new Set([...(isDue ? [sharedLsn] : []), ...strangers.map(({ status }) => committedEnd(status))]);
+  const own = baseline?.fingerprint;
+  const others = [...ends].flatMap((end) => (end === own?.lsn ? [] : (windowBefore(end, holders) ?? [])));
+  return own === undefined ? others : [own, ...others];
+}
+
+export function hasWindow(status: ReplicaStatus, { fromLsn, lsn: endLsn }: WalWindow): boolean {
+  return hasWal(status) && status.timelineStartLsn <= fromLsn && endLsn <= status.flushLsn;
+}
+
+/** The windows in which a replica has other bytes than the baseline or a peer, though the same term wrote them. */
+export function disputedWindows(baseline: Baseline | undefined, { status }: Holder, all: readonly Holder[]) {
+  return (status.fingerprints ?? []).filter((own) => {
+    const writer = writerOf(status, own.lsn);
+    const peers = all.filter((each) => writerOf(each.status, own.lsn) === writer);
+    const isRecorded = writerAt(baseline?.terms ?? [], lsn(own.lsn - 1n))?.term === writer;
+    return (
+      (isRecorded && hasBytes(baseline?.fingerprint, [own]) === 'No') ||
+      peers.some((each) => hasBytes(own, each.status.fingerprints) === 'No')
+    );
+  });
+}
+
+/**
+ * Whether the replica's bytes pass for damaged where no checksum can be read: it is alone against two that agree, and has had commits of
+ * that term before. A second history takes a majority that has lost its votes.
+ */
+export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
+  const others = all.flatMap(({ id, status }) =>
+    id === holder.id ? [] : (status.fingerprints?.find((each) => isSameWindow(each, own)) ?? []),
+  );
+  const [first] = others;
+  return (
+    others.length >= 2 &&
+    others.every(({ digest }) => digest === first?.digest && digest !== own.digest) &&
+    hasBytes(known.baseline?.fingerprint, others) !== 'No' &&
+    wasReadInTerm(known, holder, own.lsn)
+  );
+}
+
+function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder): boolean {
+  if (baseline === undefined) return false;
+  const before = recorded.get(id);
+  if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
+  // A replica that is new and level, such as the copy of an idle timeline, is only checked if there is something to check it against.
+  return before === undefined
+    ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
+    : before.flushLsn !== status.flushLsn;
+}
+
+/** Whether the replica was sound at its last read, and had commits of the term that wrote the WAL before `position`. */
+function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
+  const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];
+  if (before === undefined || before.isHollow === true || writer === undefined) return false;
+  return before.lastLogTerm >= writer.term && (before.commitLsn ?? INVALID_LSN) > writer.lsn;
+}
+
+function writerOf({ termHistory = [] }: ReplicaStatus, position: Lsn) {
+  return writerAt(termHistory, lsn(position - 1n))?.term;
+}
+
+/** A safekeeper hashes nothing from before the start of its timeline. */
+function windowBefore(endLsn: Lsn, holders: readonly Holder[]): WalWindow | undefined {
+  const starts = holders.map(({ status }) => status.timelineStartLsn).filter((start) => start < endLsn);
+  if (starts.length === 0) return undefined;
+  return { fromLsn: starts.reduce(maxLsn, lsn(endLsn > WINDOW_BYTES ? endLsn - WINDOW_BYTES : 0n)), lsn: endLsn };
+}
+
+function committedEnd({ commitLsn, flushLsn }: ReplicaStatus): Lsn {
+  return minLsn(commitLsn, flushLsn);
+}

@@ -1,0 +1,143 @@
+import { type Lsn, lsn } from '../../domain/lsn.ts';
+import { LONG_PAGE_HEADER_BYTES, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
+import { RECORD_PREVIOUS_OFFSET } from './wal-record.ts';
+
+// Finds the last commit before a position, reading as few bytes as it can: over HTTP each one costs a request.
+
+export interface Commit {
+  /** Where its record begins. */
+  readonly lsn: Lsn;
+  /** Microseconds since 1970, by the clock of its compute. */
+  readonly timeUs: bigint;
+}
+
+/** The WAL that can be read. `readByte` gives undefined where that fails. */
+export interface SparseWal {
+  readonly startLsn: Lsn;
+  readonly endLsn: Lsn;
+  readonly segmentBytes: number;
+  readonly readByte: (position: Lsn) => Promise<number | undefined>;
+}
+
+/** A small transaction has a few records. In a long one the search gives up. */
+const RECORDS_MAX = 48;
+/** Where the WAL ends, no later record points to the last one. It is found only if it is this short. */
+const LAST_RECORD_BYTES_MAX = 248n;
+const HEADER_BYTES = 24n;
+const [INFO_OFFSET, RESOURCE_OFFSET] = [16n, 17n];
+const RM_XACT_ID = 1n;
+const XACT_KIND_MASK = 0x70n;
+/** XLOG_XACT_COMMIT and XLOG_XACT_COMMIT_PREPARED. */
+const COMMITS = [0x00n, 0x30n];
+/** By its first byte, the size of each header that may precede the data of a commit. The last two end the headers. */
+const HEADER_SIZES = new Map([
+  [252n, 5n],
+  [253n, 3n],
+  [254n, 5n],
+  [255n, 2n],
+]);
+const POSTGRES_EPOCH_US = 946_684_800_000_000n;
+
+class Unreadable extends Error {}
+
+/** Undefined when none is near, when `position` is not the end of a record, or when the WAL cannot be read. */
+export async function findLastCommit(wal: SparseWal, position: Lsn): Promise<Commit | undefined> {
+  const stream = new RecordStream(wal);
+  try {
+    const end = align(stream.offsetOf(position));
+    let start = (await stream.previousOf(end)) ?? (await findRecordEndingAt(stream, end));
+    for (let count = 0; start !== undefined && count < RECORDS_MAX; count++) {
+      const time = await commitTimeOf(stream, start);
+      if (time !== undefined) return { lsn: stream.lsnOf(start), timeUs: BigInt.asIntN(64, time) + POSTGRES_EPOCH_US };
+      start = await stream.previousOf(start);
+    }
+    return undefined;
+  } catch (error) {
+    if (error instanceof Unreadable) return undefined;
+    throw error;
+  }
+}
+
+async function commitTimeOf(stream: RecordStream, start: bigint): Promise<bigint | undefined> {
+  if ((await stream.read(start + RESOURCE_OFFSET, 1)) !== RM_XACT_ID) return undefined;
+  if (!COMMITS.includes((await stream.read(start + INFO_OFFSET, 1)) & XACT_KIND_MASK)) return undefined;
+  let at = start + HEADER_BYTES;
+  for (let count = 0; count < HEADER_SIZES.size; count++) {
+    const kind = await stream.read(at, 1);
+    const size = HEADER_SIZES.get(kind);
+    if (size === undefined) break;
+    at += size;
+    if (kind >= 254n) return await stream.read(at, 8);
+  }
+  throw new Unreadable();
+}
+
+/** Its length has to reach exactly to `end`, and it has to point to a record before it. */
+async function findRecordEndingAt(stream: RecordStream, end: bigint): Promise<bigint | undefined> {
+  if (stream.has(end, HEADER_BYTES)) return undefined;
+  for (let size = HEADER_BYTES + 8n; size <= LAST_RECORD_BYTES_MAX; size += 8n) {
+    const start = end - size;
+    if (align(await stream.read(start, 1)) !== size || (await stream.read(start + 1n, 3)) !== 0n) continue;
+    if ((await stream.previousOf(start)) !== undefined) return start;
+  }
+  return undefined;
+}
+
+const align = (offset: bigint) => ((offset + 7n) / 8n) * 8n;
+
+/** The WAL without its page headers. An offset counts only the bytes of records. */
+class RecordStream {
+  private readonly wal: SparseWal;
+  private readonly segmentBytes: bigint;
+  private readonly perSegment: bigint;
+
+  constructor(wal: SparseWal) {
+    this.wal = wal;
+    this.segmentBytes = BigInt(wal.segmentBytes);
+    this.perSegment = (this.segmentBytes / PAGE) * PER_PAGE - EXTRA;
+  }
+
+  offsetOf(position: bigint): bigint {
+    const inSegment = position % this.segmentBytes;
+    const inPage = inSegment % PAGE;
+    const counted = (inSegment / PAGE) * PER_PAGE + (inPage > SHORT ? inPage - SHORT : 0n);
+    return (position / this.segmentBytes) * this.perSegment + (counted > EXTRA ? counted - EXTRA : 0n);
+  }
+
+  lsnOf(offset: bigint): Lsn {
+    const counted = (offset % this.perSegment) + EXTRA;
+    return lsn(
+      (offset / this.perSegment) * this.segmentBytes + (counted / PER_PAGE) * PAGE + SHORT + (counted % PER_PAGE),
+    );
+  }
+
+  has(offset: bigint, size: bigint): boolean {
+    return offset >= 0n && this.lsnOf(offset) >= this.wal.startLsn && this.lsnOf(offset + size - 1n) < this.wal.endLsn;
+  }
+
+  /** A little-endian number. */
+  async read(offset: bigint, size: number): Promise<bigint> {
+    if (!this.has(offset, BigInt(size))) throw new Unreadable();
+    const offsets = Array.from({ length: size }, (_, at) => offset + BigInt(at));
+    const bytes = await Promise.all(offsets.map((each) => this.wal.readByte(this.lsnOf(each))));
+    return bytes.reduceRight<bigint>((number, byte) => {
+      if (byte === undefined) throw new Unreadable();
+      return (number << 8n) | BigInt(byte);
+    }, 0n);
+  }
+
+  /** The record to which the one at `start` points; undefined if there is none at `start`. */
+  async previousOf(start: bigint): Promise<bigint | undefined> {
+    if (!this.has(start, HEADER_BYTES)) return undefined;
+    const link = await this.read(start + BigInt(RECORD_PREVIOUS_OFFSET), 8);
+    const previous = this.offsetOf(link);
+    const isAddress = link % 8n === 0n && link >= this.wal.startLsn && this.lsnOf(previous) === link;
+    return isAddress && previous < start ? previous : undefined;
+  }
+}
+
+const PAGE = BigInt(WAL_PAGE_BYTES);
+const SHORT = BigInt(SHORT_PAGE_HEADER_BYTES);
+const PER_PAGE = PAGE - SHORT;
+/** By so much the header of a segment's first page is longer. */
+const EXTRA = BigInt(LONG_PAGE_HEADER_BYTES) - SHORT;

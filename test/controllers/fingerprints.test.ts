@@ -1,0 +1,92 @@
+import { createHash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { Failure } from '../../src/base/failure.ts';
+import { withFingerprints } from '../../src/controllers/timeline/fingerprints.ts';
+import { judgeCommitTime } from '../../src/domain/fingerprint.ts';
+import { relate } from '../../src/domain/history/history.ts';
+import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
+import { changed, recordOf, written } from '../support/domain/rescues.ts';
+
+const MIB = 2 ** 20;
+const [START, OLD_END, NEW_END] = [16 * MIB, 17 * MIB, 18 * MIB];
+const sha256 = (text: string) => createHash('sha256').update(text).digest('hex');
+const upTo = (end: number, more = {}) =>
+  changed(written(end, [2, START]), { horizonLsn: BigInt(START), computes: 0, ...more });
+const BASELINE = recordOf(upTo(OLD_END), {
+  fingerprint: {
+    fromLsn: BigInt(OLD_END - 65_536),
+    lsn: BigInt(OLD_END),
+    digest: BigInt(`0x${sha256('first').slice(0, 12)}`),
+    readAtMs: 1,
+  },
+});
+
+/** Each safekeeper hashes to what `bytes` says, or fails in that way. */
+async function read(answer, bytes: readonly string[], { isOffloaded = false, baseline = BASELINE } = {}) {
+  const requests: string[] = [];
+  const clientOf = (own: string) => ({
+    walPlacement: async () => (requests.push('placement'), { isOffloaded }),
+    walServiceView: async () => undefined,
+    async walDigest() {
+      requests.push('digest');
+      if (own === 'Timeout') throw new Failure('DeadlineExceeded', 'it took too long');
+      return own === 'Unreadable' ? { kind: own } : { kind: 'Read', sha256: sha256(own) };
+    },
+  });
+  const ids = [1n, 2n, 3n];
+  const before = upTo(OLD_END).status;
+  const context = {
+    cluster: { safekeepers: new Map(ids.map((id, at) => [id, { client: clientOf(bytes[at]!) }])) },
+    record: { memberFacts: NO_MEMBER_FACTS, positions: { baseline, replicas: new Map(ids.map((id) => [id, before])) } },
+    status: {},
+    clock: { wallTimeMs: () => 2, monotonicMs: () => 2 },
+  };
+  const observation = new Map(ids.map((id) => [id, { id, answer }]));
+  const hashed = await withFingerprints(context as never, observation as never, new AbortController().signal);
+  const kinds = [...hashed.values()].map(({ answer }) =>
+    answer.kind === 'Status' ? relate(baseline, answer.status).kind : answer.kind,
+  );
+  return { requests, kinds };
+}
+
+const all = (value: string) => [value, value, value];
+
+test('an idle timeline costs no request, also without a fingerprint', async () => {
+  expect((await read(upTo(OLD_END), all('first'))).requests).toEqual([]);
+  expect((await read(upTo(OLD_END), all('first'), { baseline: recordOf(upTo(OLD_END)) })).requests).toEqual([]);
+});
+
+test('an offloaded timeline is not woken, and raises no alarm', async () => {
+  expect(await read(upTo(NEW_END), all('second'), { isOffloaded: true })).toEqual({
+    requests: all('placement'),
+    kinds: all('Extension'),
+  });
+});
+
+test.each([
+  ['the same bytes', all('first'), all('Extension')],
+  ['other bytes in the same term', all('second'), all('Other')],
+  ['other bytes on a majority', ['second', 'second', 'first'], ['Other', 'Other', 'Extension']],
+  ['damage on one replica', ['first', 'second', 'first'], all('Extension')],
+  ['WAL that was removed', all('Unreadable'), all('Extension')],
+  ['a safekeeper that does not hash its own WAL', ['first', 'first', 'Timeout'], ['Extension', 'Extension', 'Unknown']],
+])('a timeline has grown, with %s', async (_what, bytes, kinds) => {
+  expect((await read(upTo(NEW_END), bytes)).kinds).toEqual(kinds);
+});
+
+test('remote storage that hangs, or that has a replaced history, raises no alarm', async () => {
+  const later = upTo(40 * MIB, { horizonLsn: BigInt(39 * MIB), commitLsn: BigInt(OLD_END) });
+  expect((await read(later, all('Timeout'))).kinds).toEqual(all('Extension'));
+  const baseline = { ...BASELINE, replacedEndLsn: BigInt(NEW_END) };
+  expect((await read(later, all('second'), { baseline })).kinds).toEqual(all('Extension'));
+});
+
+test.each([
+  ['the same time', 5n, undefined, 'Yes'],
+  ['an earlier time', 4n, undefined, 'No'],
+  ['a later time, which it has learned here', 7n, 3n, 'No'],
+  ['a later time from an earlier transaction', 7n, 7n, 'Unknown'],
+  ['a later time, and none before', 7n, undefined, 'Unknown'],
+])('a commit at time 5, where the pageserver has %s', (_what, latestUs, earlierUs, expected) => {
+  expect(judgeCommitTime(5n, latestUs, earlierUs)).toBe(expected);
+});
