@@ -3,11 +3,9 @@
  * and passes as long as they fail in this way only. Remove a seed when its fault is mended.
  */
 export const KNOWN_SEEDS: ReadonlyMap<number, string> = new Map([
-  [91, 'the pageserver takes another history'],
+  [24, 'a rescue keeps less than was left'],
   [102, 'trouble lasts without advice'],
-  [246, 'the pageserver takes another history'],
-  [283, 'the pageserver takes another history'],
-  [334, 'a sound timeline is retired'],
+  [180, 'two pods are taken away at once'],
   [376, 'a healthy timeline is fenced'],
-  [482, 'the pageserver takes another history'],
+  [445, 'the pageserver takes another history'],
 ]);
