@@ -18,12 +18,12 @@ export async function findTimes(
   const stored =
     status.rescue?.id === plan.id && status.rescue.lsn === formatLsn(plan.lsn) ? status.rescue.times : undefined;
   if (stored?.pageserverStarted !== undefined) return stored;
-  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
-  const read = async (at: Lsn, timeoutMs?: number) => {
-    if (pageserver.kind !== 'Position' || shard === undefined) return undefined;
-    const position = minLsn(at, pageserver.lowestLsn);
-    return await shard.client.timesOf(shard, timeline.timelineId, position, signal, timeoutMs).catch(() => undefined);
+  const ask = async (at: Lsn, timeoutMs?: number) => {
+    if (pageserver.kind !== 'Position') return undefined;
+    const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+    return await shard?.client.timesOf(shard, timeline.timelineId, minLsn(at, pageserver.lowestLsn), signal, timeoutMs);
   };
+  const read = (at: Lsn, timeoutMs?: number) => ask(at, timeoutMs).catch(() => undefined);
   const kept = await read(plan.lsn);
   const times = {
     lastKept: format(kept?.lastCommitMs),
