@@ -27,9 +27,8 @@ export async function withFingerprints(
   observation: Observation,
   signal: AbortSignal,
 ): Promise<Observation> {
-  const { record, status, rescue } = context;
-  const isRescued = status.rescue?.phase === 'Planned' || isUnderWay(rescue);
-  const known = { ...recall(record.memberFacts, record.positions), isRescued };
+  const { record } = context;
+  const known = { ...recall(record.memberFacts, record.positions), isRescued: hasOpenRescue(context) };
   const holders = answersOf(observation);
   const windows = windowsToRead(known, holders);
   if (windows.length === 0) return observation;
@@ -53,6 +52,11 @@ export async function withFingerprints(
     answers.set(holder.id, { kind: 'Status', status: { ...holder.status, fingerprints } });
   }
   return new Map([...observation].map(([id, each]) => [id, { ...each, answer: answers.get(id) ?? each.answer }]));
+}
+
+/** Whether a rescue is planned or under way. */
+export function hasOpenRescue({ status, rescue }: ReconcileContext): boolean {
+  return status.rescue?.phase === 'Planned' || isUnderWay(rescue);
 }
 
 async function readFingerprints(

@@ -1,3 +1,4 @@
+import { startDeadline } from '../../base/deadline.ts';
 import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { judgeCommitTime, type SharedCommit } from '../../domain/fingerprint.ts';
@@ -5,9 +6,9 @@ import { hasWal, relate } from '../../domain/history/history.ts';
 import type { Holder } from '../../domain/history/windows.ts';
 import { type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
-import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { findLastCommit } from '../../safekeeper/wal/last-commit.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
+import { hasOpenRescue } from './fingerprints.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
 
@@ -15,6 +16,9 @@ import type { ReconcileContext } from './steps.ts';
 
 /** A page header, and the start of a record up to its link to the previous one. */
 const RECORD_START_BYTES_MAX = 56n;
+
+/** For all replicas together. One answer can take a hundred requests in a row, so a limit for each is not enough. */
+const TIMEOUT_MS = 20_000;
 
 /** A pageserver counts the padding after a record. */
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
@@ -33,13 +37,16 @@ export async function withPageserverCommits(
   }
   const [before, found] = [tracking.sharedCommits, new Map<string, SharedCommit>()];
   const compared = new Map(observation);
+  using deadline = startDeadline(TIMEOUT_MS, 'comparing commits with the pageserver', signal);
   // One after the other, because replicas with equal bytes share one answer.
   for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
     const { id, status } = holder;
     const position = minLsn(ingestedLsn, recordEnd(status.flushLsn));
     const key = keyOf(context, holder, position);
     const sharedCommit =
-      found.get(key) ?? before?.get(key) ?? (await compare(context, holder, position, signal).catch(ignoreFailure));
+      found.get(key) ??
+      before?.get(key) ??
+      (await compare(context, holder, position, deadline.signal).catch(ignoreFailure));
     signal.throwIfAborted();
     const reading = observation.get(id);
     if (sharedCommit === undefined || reading === undefined) continue;
@@ -51,9 +58,9 @@ export async function withPageserverCommits(
 }
 
 /** Already the first plan of a rescue needs the answers, or it could give up the history that the pageserver has. */
-function isHistoryInDoubt({ status, rescue, record }: ReconcileContext, observation: Observation): boolean {
-  if (status.rescue?.phase === 'Planned' || isUnderWay(rescue)) return true;
-  const { baseline } = record.positions;
+function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
+  if (hasOpenRescue(context)) return true;
+  const { baseline } = context.record.positions;
   if (baseline === undefined) return false;
   return (
     baseline.conflict !== undefined ||

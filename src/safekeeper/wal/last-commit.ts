@@ -1,6 +1,11 @@
 import { type Lsn, lsn } from '../../domain/lsn.ts';
 import { LONG_PAGE_HEADER_BYTES, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
-import { RECORD_PREVIOUS_OFFSET } from './wal-record.ts';
+import {
+  RECORD_HEADER_BYTES,
+  RECORD_INFO_OFFSET,
+  RECORD_MANAGER_OFFSET,
+  RECORD_PREVIOUS_OFFSET,
+} from './wal-record.ts';
 
 // Finds the last commit before a position, reading as few bytes as it can: over HTTP each one costs a request.
 
@@ -23,8 +28,7 @@ export interface SparseWal {
 const RECORDS_MAX = 48;
 /** Where the WAL ends, no later record points to the last one. It is found only if it is this short. */
 const LAST_RECORD_BYTES_MAX = 248n;
-const HEADER_BYTES = 24n;
-const [INFO_OFFSET, RESOURCE_OFFSET] = [16n, 17n];
+const HEADER_BYTES = BigInt(RECORD_HEADER_BYTES);
 const RM_XACT_ID = 1n;
 const XACT_KIND_MASK = 0x70n;
 /** XLOG_XACT_COMMIT and XLOG_XACT_COMMIT_PREPARED. */
@@ -59,8 +63,8 @@ export async function findLastCommit(wal: SparseWal, position: Lsn): Promise<Com
 }
 
 async function commitTimeOf(stream: RecordStream, start: bigint): Promise<bigint | undefined> {
-  if ((await stream.read(start + RESOURCE_OFFSET, 1)) !== RM_XACT_ID) return undefined;
-  if (!COMMITS.includes((await stream.read(start + INFO_OFFSET, 1)) & XACT_KIND_MASK)) return undefined;
+  if ((await stream.read(start + BigInt(RECORD_MANAGER_OFFSET), 1)) !== RM_XACT_ID) return undefined;
+  if (!COMMITS.includes((await stream.read(start + BigInt(RECORD_INFO_OFFSET), 1)) & XACT_KIND_MASK)) return undefined;
   let at = start + HEADER_BYTES;
   for (let count = 0; count < HEADER_SIZES.size; count++) {
     const kind = await stream.read(at, 1);
