@@ -74,17 +74,18 @@ export const TERMS: Codec<readonly TermLsn[]> = {
       return writer === undefined || position === undefined ? [] : { term: writer, lsn: position };
     }),
   toNumbers: (value) => value.flatMap((each) => [each.term, each.lsn]),
-  fromNumbers: (numbers) =>
-    numbers
-      .slice(0, 2 * TERMS_MAX)
-      .flatMap((number, at) => (at % 2 === 0 ? [] : { term: term(numbers[at - 1] ?? 0n), lsn: lsn(number) })),
+  fromNumbers: (numbers) => pairsOf(numbers.slice(0, 2 * TERMS_MAX)),
 };
+
+function pairsOf(numbers: readonly bigint[]): TermLsn[] {
+  return numbers.flatMap((number, at) => (at % 2 === 0 ? [] : { term: term(numbers[at - 1] ?? 0n), lsn: lsn(number) }));
+}
 
 /** The two sides of a conflict. */
 export const SIDES: Codec<readonly TermLsn[]> = {
   ...TERMS,
   fromEntry: (entry) => (entry === undefined ? undefined : TERMS.fromEntry(entry)),
-  fromNumbers: (numbers) => (numbers.length === 4 ? TERMS.fromNumbers(numbers) : undefined),
+  fromNumbers: (numbers) => (numbers.length === 4 ? pairsOf(numbers) : undefined),
 };
 
 /** Packed as its end, the bytes that it lacks of a whole window, its digest and its time. */
