@@ -19,6 +19,10 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
   // Leave the replica in place, so that the operator sees the conflict. Its vote is like that of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
+  // Until a rescue has ended, too few members have the history that it keeps. So two replicas that merely lag could elect a compute.
+  const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
+  if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
+    return 'it lacks WAL of the history that a rescue keeps';
   // After one history has replaced another, the member's old commit position says nothing about the new one.
   const hasLost =
     baseline.replacedBytes === undefined &&
