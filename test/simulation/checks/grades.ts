@@ -27,8 +27,8 @@ const DEAD_ENDS = new Set([
   'the operator does not come to rest',
 ]);
 
-/** The trouble ends, but there was a shorter way. */
-const SECOND_BEST = new Set(['an incident takes too much advice']);
+/** The trouble ends, but there was a better way. */
+const SECOND_BEST = new Set(['an incident takes too much advice', 'a rescue leaves WAL that its plan has named']);
 
 /** A new check counts as harm until somebody has graded it. */
 export function gradeOf(kind: string): Grade {

@@ -1,6 +1,6 @@
 import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { storyOf } from '../../../src/status/model/rescue-story.ts';
-import { commonLength, prefixOf } from '../neon/log.ts';
+import { commonLength, type Log, prefixOf } from '../neon/log.ts';
 import { Postgres } from '../neon/postgres.ts';
 import { committedOf, setAsideOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -43,6 +43,41 @@ export function* checkPlan(
     yield { kind: 'a plan counts commits that never were', detail };
 }
 
+/**
+ * Whether the plan has said where it leaves this WAL, and it is still there. A rescue does not look into the segment that a survivor's
+ * file hides, nor at disks from before the timeline began again.
+ */
+export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry, left: Log): boolean {
+  const unknown = storyOf(plan, world.time.wallMs)
+    .find(({ label }) => label === 'Unknown')!
+    .texts.join();
+  const hasIt = (log: Log | undefined) => log !== undefined && commonLength(log, left) >= left.end;
+  const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
+  return (
+    (unknown.includes("survivor's last segment") && hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
+    (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine)
+  );
+}
+
+/** For the trace: what each part has of the timeline, in records. */
+export function describeLeft({ neon, pageserver }: World, timeline: Timeline): string {
+  const { log, uploaded, memory } = pageserver!.of(timeline);
+  const describe = (each: Log) => `${each.end} (${commonLength(each, timeline.acknowledged)} acknowledged)`;
+  const replicas = neon.safekeepers.flatMap(({ id, disk }) =>
+    Object.entries({ replica: disk.get(timeline), quarantine: setAsideOf(disk, timeline) }).flatMap(([place, each]) =>
+      each ? `${place} ${id}: ${describe(each.log)}, commit ${each.commit}${each.damage ? ', damaged' : ''}` : [],
+    ),
+  );
+  const { compute } = timeline;
+  return [
+    `${timeline.name} has acknowledged ${timeline.acknowledged.end}`,
+    `pageserver: ${describe(prefixOf(log, memory))}, uploaded ${uploaded}`,
+    `remote storage: ${describe(timeline.remoteFrom(memory))}`,
+    ...replicas,
+    ...(compute instanceof Postgres ? [`compute: ${compute.end}, term ${compute.leader?.term}`] : []),
+  ].join('; ');
+}
+
 /** How far the pageserver's upload, remote storage and the members that the plan does not give up have the acknowledged WAL. */
 export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { absent }: RescueEntry): number {
   const { log, uploaded, memory } = pageserver!.of(timeline);
@@ -52,9 +87,10 @@ export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { abs
     .map((id) => neon.safekeeper(id))
     .flatMap(({ disk, seals }) => (seals.has(timeline) ? setAsideOf(disk, timeline) : disk.get(timeline)) ?? [])
     .filter((each) => !each.damage && !each.isCorrupt && !each.isUnmet);
-  const logs = [prefixOf(log, uploaded), prefixOf(remote, Math.floor(remote.end)), ...replicas.map(committedOf)];
-  return Math.max(
-    0,
-    ...logs.map((each) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end))),
-  );
+  const endOf = (each: Log) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end));
+  let end = Math.max(endOf(prefixOf(log, uploaded)), endOf(prefixOf(remote, Math.floor(remote.end))));
+  // No database can use WAL that begins after a gap.
+  for (const each of replicas.toSorted((a, b) => (a.start ?? 0) - (b.start ?? 0)))
+    if ((each.start ?? 0) <= Math.max(end, memory)) end = Math.max(end, endOf(committedOf(each)));
+  return end;
 }

@@ -10,7 +10,7 @@ import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
-import { checkPlan, storedEnd } from './plans.ts';
+import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
 import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
@@ -145,7 +145,10 @@ export class RescueChecks {
       const detail = `${timeline.name} keeps ${kept} of ${left.end}: ${JSON.stringify(rescueOf(world, timeline) ?? plan)}`;
       const assuming = { 'A compute shows itself': isComputeShown };
       if (compute?.hasPanicked) yield { kind: 'a rescue makes the compute panic', detail, assuming };
-      else if (kept < left.end) yield { kind: 'a rescue keeps less than was left', detail, assuming };
+      else if (kept >= left.end) continue;
+      else if (isLeftOpenly(world, timeline, plan, left))
+        yield { kind: 'a rescue leaves WAL that its plan has named', detail, assuming };
+      else yield { kind: 'a rescue keeps less than was left', detail, assuming };
     }
   }
 
@@ -179,6 +182,7 @@ export class RescueChecks {
       const isAutomatic = !given.some((each) => each?.startsWith(entry.id));
       if (isAutomatic && world.resources.spec.pageservers?.autoRescue !== true)
         yield { kind: 'a rescue begins without a decision', detail: JSON.stringify(entry) };
+      world.trace?.(`    left: ${describeLeft(world, timeline)}`);
       yield* checkPlan(world, this.knowledge, timeline, entry, isAutomatic);
       decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }

@@ -159,7 +159,7 @@ export class Safety {
       const owed = isUnderWay(rescue) ? Math.floor(parsePosition(rescue!.keepLsn!)) : Infinity;
       const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits && !timeline.isGivenUp;
       const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < Math.min(owed, timeline.promiseOf(id).stored);
-      if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
+      if (!isOwed || !lacksCommits || seals.has(timeline)) continue;
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
       const isBlindCopy = replica !== undefined && this.blindCopies.delete(replica.log);
@@ -173,6 +173,7 @@ export class Safety {
         'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline),
       };
       vouched.set(timeline, assuming);
+      if (!replica && timeline.membership.generation > 0) continue;
       const detail = `safekeeper ${id}: ${describeReplicas(world, timeline)}`;
       yield { kind: 'restore lets a replica vote without its history', detail, assuming };
     }
@@ -189,7 +190,10 @@ export class Safety {
     // A decision changes no disk. The majority that has lost these commits before it needs no help to elect again.
     const isOutvoted = isUnderWay(rescueOf(world, timeline)) && isQuorum(timeline.membership, hasOtherCommits);
     const premises = voters
-      .filter((id) => !world.isIntact(timeline, id) || (isOutvoted && hasOtherCommits(id)))
+      .filter(
+        (id) =>
+          !world.isIntact(timeline, id) || hasGoneBack(world, timeline, id) || (isOutvoted && hasOtherCommits(id)),
+      )
       .map((id): Premises => {
         const { disk } = world.neon.safekeeper(id);
         const start = this.ordered.has(disk) ? undefined : this.starts.get(disk);

@@ -131,6 +131,8 @@ export class Neon extends EventEmitter<Events> {
       this.safekeeper(id).install(timeline, { term: 1, log: timeline.acknowledged, commit: 1, horizon, membership });
       timeline.promises.set(id, { stored: 1, term: 1 });
     }
+    // The commits of an earlier timeline with this id were real too.
+    timeline.furthestCommit = this.timelines[number - 1]?.furthestCommit ?? timeline.furthestCommit;
     this.timelines[number - 1] = timeline;
     this.pageserver?.of(timeline);
     return timeline;
