@@ -637,6 +637,33 @@ spec:
                         keepsEmptyRecords:
                           description: Set if the timeline goes on after WAL records without data, which the pageserver never uploads.
                           type: boolean
+                        lastCommits:
+                          description: The last known bytes of the lost WAL. Only a compute that ran before the loss can send them again.
+                          properties:
+                            digest:
+                              description: The first 12 hex digits of their SHA-256.
+                              maxLength: 12
+                              type: string
+                            fromLsn:
+                              description: Where those bytes begin.
+                              maxLength: 17
+                              pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                              type: string
+                            lsn:
+                              description: Where they end.
+                              maxLength: 17
+                              pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                              type: string
+                            readAt:
+                              description: When the operator first read them as committed.
+                              format: date-time
+                              maxLength: 64
+                              type: string
+                          required:
+                            - fromLsn
+                            - lsn
+                            - digest
+                          type: object
                         ownTerm:
                           description: The term in which the rescue writes its own WAL record.
                           maxLength: 20

@@ -175,6 +175,15 @@ export const rescueSchema = z
   .meta({ 'x-kubernetes-map-type': 'atomic' })
   .describe('How a timeline whose quorum is lost would go on, or the progress and the result of that.');
 
+export function fingerprint() {
+  return z.object({
+    fromLsn: lsn().describe('Where those bytes begin.'),
+    lsn: lsn().describe('Where they end.'),
+    digest: z.string().max(12).describe('The first 12 hex digits of their SHA-256.'),
+    readAt: timestamp().describe('When the operator first read them as committed.').optional(),
+  });
+}
+
 export const rescueNotesSchema = z
   .object({
     keepsEmptyRecords: flag()
@@ -182,6 +191,9 @@ export const rescueNotesSchema = z
       .optional(),
     hadQuorum: flag().describe('Set once a majority has had the history of the survivor.').optional(),
     ownTerm: decimal().describe('The term in which the rescue writes its own WAL record.').optional(),
+    lastCommits: fingerprint()
+      .describe('The last known bytes of the lost WAL. Only a compute that ran before the loss can send them again.')
+      .optional(),
   })
   .describe('What the rescue has to remember beside status.rescue.');
 

@@ -11,6 +11,7 @@ import {
   type SurvivorRescue,
 } from '../domain/rescue/rescue.ts';
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
+import { FINGERPRINT } from './baseline-codecs.ts';
 import { toSafekeeperId } from './fields.ts';
 import { boundPartsOf, planEntry, type RescueEntry, type RescueNotes, toCount } from './rescue.ts';
 
@@ -35,6 +36,7 @@ export function storeRescue(rescue: Rescue): StoredRescue {
     keepsEmptyRecords,
   } = (rescue.way === 'Survivor' ? rescue.detour : rescue) ?? {};
   const isReplayed = hasReplayed(rescue);
+  const lastCommits = rescue.way === 'Pageserver' ? rescue.lastCommits : undefined;
   // After the replay, `lsn` includes all remote WAL that could be used. A compute that has resumed has sent the rest.
   const lostBytes =
     compute === 'Resumed'
@@ -57,6 +59,8 @@ export function storeRescue(rescue: Rescue): StoredRescue {
       keepsEmptyRecords: keepsEmptyRecords === true || undefined,
       hadQuorum: ('hadQuorum' in rescue && rescue.hadQuorum) || undefined,
       ownTerm: 'ownTerm' in rescue ? rescue.ownTerm?.toString() : undefined,
+      lastCommits:
+        lastCommits === undefined ? undefined : (FINGERPRINT.toEntry(lastCommits) as RescueNotes['lastCommits']),
     },
   };
 }
@@ -100,6 +104,7 @@ function pageserverRescueOf(entry: Begun, notes: RescueNotes): PageserverRescue 
     source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
     deletes: entry.deletes.map(toSafekeeperId),
     readsPartialSegments: entry.readsPartialSegments === true,
+    lastCommits: FINGERPRINT.fromEntry(notes.lastCommits),
   } as const;
   const { source, remoteLsn } = facts;
   const ownTerm = parseTerm(notes.ownTerm ?? '');

@@ -20,7 +20,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList } from './lists.ts';
-import { rescueNotesSchema, rescueSchema } from './rescue.ts';
+import { fingerprint, rescueNotesSchema, rescueSchema } from './rescue.ts';
 import { invocationSchema } from './command.ts';
 
 const REPLICA_STATES = [
@@ -98,13 +98,7 @@ const baselineSchema = z.object({
   )
     .describe('The last terms that wrote the WAL up to there.')
     .optional(),
-  fingerprint: z
-    .object({
-      fromLsn: lsn().describe('Where those bytes begin.'),
-      lsn: lsn().describe('Where they end.'),
-      digest: z.string().max(12).describe('The first 12 hex digits of their SHA-256.'),
-      readAt: timestamp().describe('When the operator first read them as committed.').optional(),
-    })
+  fingerprint: fingerprint()
     .describe('Identifies the last bytes of committed WAL. In a conflict with one term, those of the second history.')
     .optional(),
   readAt: timestamp().describe('When that position was read as the furthest one.').optional(),

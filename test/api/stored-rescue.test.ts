@@ -38,7 +38,10 @@ const WITH_SURVIVOR = product(
 const FROM_PAGESERVER = product(
   product(
     [{ ...COMMON, way: 'Pageserver', source: 2n, deletes: [1n], readsPartialSegments: true }],
-    [LEARNED, UNLEARNED],
+    [
+      { ...LEARNED, lastCommits: { fromLsn: 0x2000n, lsn: 0x2400n, digest: 0xabcn, readAtMs: 3_000 } },
+      { ...UNLEARNED, lastCommits: undefined },
+    ],
   ),
   [
     ...phases('Uploading', 'Probing', 'Replaying', 'Finalizing'),

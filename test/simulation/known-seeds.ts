@@ -3,9 +3,7 @@
  * and passes as long as they fail in this way only. Remove a seed when its fault is mended.
  */
 export const KNOWN_SEEDS: ReadonlyMap<number, string> = new Map([
-  [24, 'a rescue keeps less than was left'],
   [102, 'trouble lasts without advice'],
   [180, 'two pods are taken away at once'],
   [376, 'a healthy timeline is fenced'],
-  [445, 'the pageserver takes another history'],
 ]);

@@ -12,7 +12,7 @@ import {
 import { maxLsn, minLsn } from '../../domain/lsn.ts';
 import { type Answer, answersOf, type Observation } from '../../domain/observation.ts';
 import { recall } from '../../domain/replicas/timeline-facts.ts';
-import { isUnderWay } from '../../domain/rescue/rescue.ts';
+import { awaitedCommits, isUnderWay } from '../../domain/rescue/rescue.ts';
 import { keeps, type RecordVerdict } from '../../recovery/compare-wal.ts';
 import { checkMemberRecords } from '../../recovery/member-records.ts';
 import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
@@ -27,8 +27,12 @@ export async function withFingerprints(
   observation: Observation,
   signal: AbortSignal,
 ): Promise<Observation> {
-  const { record } = context;
-  const known = { ...recall(record.memberFacts, record.positions), isRescued: hasOpenRescue(context) };
+  const { record, rescue } = context;
+  const known = {
+    ...recall(record.memberFacts, record.positions),
+    isRescued: hasOpenRescue(context),
+    awaited: awaitedCommits(rescue),
+  };
   const holders = answersOf(observation);
   const windows = windowsToRead(known, holders);
   if (windows.length === 0) return observation;

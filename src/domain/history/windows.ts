@@ -18,6 +18,8 @@ export interface Remembered {
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
   /** Whether a rescue is planned or under way. It may choose any replica, so each is compared with all others. */
   readonly isRescued: boolean;
+  /** Lost bytes that a compute may be sending again. */
+  readonly awaited?: WalWindow | undefined;
 }
 
 /**
@@ -25,6 +27,12 @@ export interface Remembered {
  * replica has changed, so an idle timeline costs no request.
  */
 export function windowsToRead(known: Remembered, all: readonly Holder[]): WalWindow[] {
+  const { awaited } = known;
+  const windows = windowsOfBaseline(known, all);
+  return awaited === undefined || windows.some((each) => isSameWindow(each, awaited)) ? windows : [...windows, awaited];
+}
+
+function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow[] {
   const { baseline, isRescued } = known;
   const holders = all.filter(({ status }) => hasWal(status));
   const isWritten = holders.some(({ status }) => status.compute === 'Streaming');

@@ -1,3 +1,4 @@
+import type { Fingerprint } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import type { Lsn } from '../lsn.ts';
 import { survivorDecision } from '../recovery/proposal.ts';
@@ -64,6 +65,8 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
   readonly way: 'Pageserver';
   /** The term of the compute that wrote last, as far as that is known. The seeds name it as their writer. */
   readonly term: Term;
+  /** The baseline's fingerprint when the rescue began. The baseline itself follows the first compute that writes to the seeds. */
+  readonly lastCommits: Fingerprint | undefined;
   /** Undefined while no running compute has shown itself. */
   readonly compute: ComputeState | undefined;
   /** Whether `lsn` lies after WAL records without data. The pageserver never uploads those, so the rescue does not wait for that. */
@@ -130,7 +133,7 @@ export type Ended =
  * - `Resumed`: it has sent its WAL to the seeds.
  * - `Stuck`: it does not send its WAL, which it has probably removed.
  * - `Foreign`: it has written another history.
- * - `Started`: a compute was elected that had not shown itself before, so it may be a new one.
+ * - `Started`: a compute was elected, and nothing shows that it has the lost WAL, so it may be a new one.
  */
 export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
 
@@ -162,6 +165,12 @@ export function awaitsCompute(rescue: Rescue): boolean {
     rescue.compute === undefined &&
     rescue.ownTerm === undefined
   );
+}
+
+/** The bytes by which the old compute is recognized, if they lie in the WAL that a compute sends to the seeds. */
+export function awaitedCommits(rescue: Rescue | undefined): Fingerprint | undefined {
+  if (rescue?.phase !== 'Resuming' || rescue.lastCommits === undefined) return undefined;
+  return rescue.lastCommits.fromLsn >= rescue.lsn ? rescue.lastCommits : undefined;
 }
 
 /** The value by which `restore` and the ordinary plan know that the loss is accepted. */

@@ -1,9 +1,10 @@
-import { soundEnd } from '../history/history.ts';
+import { hasWal, relate, soundEnd } from '../history/history.ts';
 import { acceptLog, type Baseline } from '../history/record.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { NO_MEMBERSHIP } from '../membership.ts';
 import { answersOf } from '../observation.ts';
 import { isWitness, statusOf } from '../replicas/replica-state.ts';
+import { hasGoneOn } from './seed.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { PageserverRescueIn, Rescue, SurvivorRescueIn } from './rescue.ts';
 
@@ -32,10 +33,8 @@ function baselineOfSurvivor(
   return { ...accepted, commitLsn: owedLsn, generation: status.membership.generation, rescue: rescue.id };
 }
 
-function baselineOfSeeds(
-  { observation, membership, wallTimeMs }: RescueInput,
-  rescue: PageserverRescueIn<'Done'>,
-): Baseline {
+function baselineOfSeeds(input: RescueInput, rescue: PageserverRescueIn<'Done'>): Baseline {
+  const { observation, membership, wallTimeMs } = input;
   const { id, lsn, term } = rescue;
   const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === lsn);
   const { generation } = seeded?.status.membership ?? membership ?? NO_MEMBERSHIP;
@@ -45,10 +44,21 @@ function baselineOfSeeds(
     endLsn: lsn,
     term,
     terms: [],
+    ...committedOnSeeds(input, rescue),
     generation,
     readAtMs: wallTimeMs,
     rescue: id,
     decidedLsn: lsn,
     resumedTerm: rescue.compute === 'Resumed' ? term : undefined,
   };
+}
+
+/** What the baseline already has of the compute that writes to the seeds. To forget it would count as giving those commits up. */
+function committedOnSeeds({ observation, baseline }: RescueInput, rescue: PageserverRescueIn<'Done'>) {
+  if (baseline === undefined || baseline.endLsn <= rescue.lsn) return undefined;
+  const isContinued = answersOf(observation).some(
+    ({ status }) => hasWal(status) && hasGoneOn(status, rescue) && relate(baseline, status).kind === 'Extension',
+  );
+  const { endLsn, term, terms, fingerprint } = baseline;
+  return isContinued ? { endLsn, term, terms, fingerprint } : undefined;
 }

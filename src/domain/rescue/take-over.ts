@@ -1,4 +1,5 @@
 import { realTermsOf } from '../replicas/conflict.ts';
+import { hasBytes } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
@@ -12,6 +13,7 @@ import { foreignTermOf } from './foreign-compute.ts';
 import { type RescueInput, showsCompute } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present, presentOf } from './present.ts';
 import {
+  awaitedCommits,
   type ComputeState,
   mayHaveSeeds,
   msInPhase,
@@ -88,9 +90,7 @@ function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Prese
 function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
-  // A new compute that waits for a majority greets the first seed too. The old one is elected again only after the fence, or after
-  // the generation that a member without `restore` has borrowed.
-  const isKnown = rescue.compute === 'Fenced' || (rescue.compute === 'Found' && input.managed.length === 0);
+  const isKnown = mayBeOldCompute(input, rescue, elected);
   // A new compute never sends the lost WAL.
   const goalLsn = isKnown ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>
@@ -103,7 +103,23 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
   // A compute that fails in its start is elected again and again, and writes nothing.
   if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || isKnown) && waitedMs < 10 * RESUME_MS_MAX))
     return { kind: 'Wait', on: 'Compute' };
-  return endWith(input, rescue, !isKnown ? 'Started' : hasWritten ? 'Resumed' : 'Stuck');
+  if (isKnown && !hasWritten) return endWith(input, rescue, 'Stuck');
+  const lastLsn = awaitedCommits(rescue)?.lsn ?? rescue.lsn;
+  const hasSentAll = elected.some(({ status }) => status !== undefined && status.flushLsn >= lastLsn);
+  return endWith(input, rescue, isKnown && hasSentAll ? 'Resumed' : 'Started');
+}
+
+/**
+ * Whether the elected compute passes for the one that wrote the lost WAL. The bytes that it has sent decide. Until they are there, and
+ * where too few were lost to compare, the moment of its election does: a new compute that waits for a majority greets the first seed
+ * too, but the old one is elected again only after the fence, or after a seed has borrowed a generation.
+ */
+function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
+  const sent = elected.flatMap(({ status }) => status?.fingerprints ?? []);
+  const continuity = hasBytes(awaitedCommits(rescue), sent);
+  if (continuity !== 'Unknown') return continuity === 'Yes';
+  const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
+  return rescue.compute === 'Fenced' || (rescue.compute === 'Found' && mayHaveBorrowed);
 }
 
 /**

@@ -46,7 +46,7 @@ const PAGESERVER_MOVES: Moves<PageserverPhase['phase']> = {
   Retired: [],
 };
 
-export function beginRescue({ wallTimeMs }: Clock, plan: RescuePlan): Rescue {
+export function beginRescue({ wallTimeMs, baseline }: Clock & Pick<RescueInput, 'baseline'>, plan: RescuePlan): Rescue {
   const { refusal: _refusal, survivor, source, deletes, readsPartialSegments, ...decided } = plan;
   const common = { ...decided, startedMs: wallTimeMs, sinceMs: wallTimeMs, checkpointTimeout: undefined };
   if (survivor !== undefined) return { ...common, way: 'Survivor', phase: 'Uploading', survivor, detour: undefined };
@@ -58,6 +58,7 @@ export function beginRescue({ wallTimeMs }: Clock, plan: RescuePlan): Rescue {
     deletes,
     readsPartialSegments,
     term: INITIAL_TERM,
+    lastCommits: baseline?.fingerprint,
     compute: undefined,
     keepsEmptyRecords: false,
   };
@@ -103,7 +104,7 @@ export function copyInstead(
   rescue: PageserverRescueIn<'Uploading' | 'Finalizing'>,
   survivor: SafekeeperId,
 ): RescueStep {
-  const { source: _source, deletes: _deletes, readsPartialSegments: _reads, ...rest } = rescue;
+  const { source: _source, deletes: _deletes, readsPartialSegments: _reads, lastCommits: _last, ...rest } = rescue;
   const { term, compute, keepsEmptyRecords, ...common } = rest;
   const detour = { term, compute, keepsEmptyRecords, isReplayed: hasReplayed(rescue) };
   return save({ ...common, way: 'Survivor', phase: 'Uploading', survivor, detour });

@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { storeRescue } from '../../../src/api/stored-rescue.ts';
+import { withReplacedEnd } from '../../../src/domain/history/record.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-memory.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
+import { baselineAfter } from '../../../src/domain/rescue/rescued-baseline.ts';
 import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
 import { LOST, NOW_MS, observe, SILENT, WALL_MS } from '../../support/domain/observations.ts';
 import {
@@ -225,4 +227,33 @@ test('the seeds get another writer when a foreign compute wins their term', () =
     { baseline },
   );
   expect(step).toMatchObject({ kind: 'SaveState', rescue: { foreignTerm: 4n, term: 2n } });
+});
+
+describe('a compute that is elected on the seeds', () => {
+  const lastCommits = { fromLsn: 2_000n, lsn: 5_000n, digest: 7n, readAtMs: 0 };
+  const sending = (flushLsn: number, digest?: bigint) =>
+    changed(written(flushLsn, [3, 1_000], [4, 1_000]), {
+      compute: 'Streaming',
+      fingerprints: digest === undefined ? [] : [{ ...lastCommits, digest }],
+    });
+  const end = (replica: Answer, compute: string | undefined, changes = {}) =>
+    stepAt({ 1: replica, 2: replica, 3: replica }, { phase: 'Resuming', compute, lastCommits }, changes)!.rescue;
+
+  test.each(['Fenced', 'Found', undefined])('is told by its bytes, whenever it was elected (%s)', (compute) => {
+    expect(end(sending(9_000, 7n), compute)).toMatchObject({ phase: 'Done', compute: 'Resumed' });
+    expect(end(sending(9_000, 8n), compute)).toMatchObject({ phase: 'Done', compute: 'Started' });
+  });
+
+  test('has not brought the lost WAL back if it stops before those bytes', () => {
+    expect(end(sending(3_000), 'Fenced')).toMatchObject({ phase: 'Done', compute: 'Started' });
+  });
+
+  test('keeps its commits in the baseline when the rescue ends', () => {
+    const replica = sending(3 * SEGMENT);
+    const before = recordOf(replica, { replacedBytes: 0n });
+    const { input } = situation({ 1: replica, 2: replica, 3: replica }, { baseline: before });
+    const after = baselineAfter(input, end(replica, undefined))!;
+    expect(after).toMatchObject({ startLsn: 1_000n, endLsn: BigInt(3 * SEGMENT), decidedLsn: 1_000n });
+    expect(withReplacedEnd(before, after).replacedEndLsn).toBeUndefined();
+  });
 });
