@@ -187,7 +187,12 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     setup: (random) => (random.chance(0.8) ? { failurePolicy: 'Ignore', hasPolicies: false } : {}),
     steps: () => ['coldStartWithoutLastCommits'],
   },
-  repeatedTerm: { chance: 0.06, suits: ({ pageserver }) => pageserver, steps: () => ['repeatTerm', 'calm'] },
+  // Here too, `restore` would keep the second compute away.
+  repeatedTerm: {
+    chance: 0.25,
+    suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
+    steps: () => ['repeatTerm', 'calm'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
