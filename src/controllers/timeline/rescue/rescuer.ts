@@ -131,7 +131,7 @@ export class Rescuer {
     }
     const disabled = veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined;
     const obstacle = plan.refusal === undefined ? disabled : describeRefusal(observed, input, plan.refusal);
-    const ignored = verdict === 'Decided' ? undefined : annotationOf(object, annotations.rescue);
+    const ignored = verdict === 'Decided' ? undefined : strayAnnotation(observed, input);
     const decision = decisionFor(input.timeline, plan);
     return planned(observed, acted, input, plan, { entry, decision, obstacle, ignored, handled });
   }
@@ -172,6 +172,12 @@ export class Rescuer {
         return await attempt(observed, input, rescue, step, signal);
     }
   }
+}
+
+/** The annotation, unless it is only what is left of the last rescue. */
+function strayAnnotation({ object }: Observed, { baseline }: RescueInput): string | undefined {
+  const written = annotationOf(object, annotations.rescue);
+  return written === undefined || parseDecision(written).id === baseline?.rescue ? undefined : written;
 }
 
 /** Clears the rescue's own problem during `Copying`. The ordinary plan copies then, and says what is in the way. */
