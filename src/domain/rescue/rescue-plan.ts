@@ -258,9 +258,9 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return none;
-  // Only seeds show whether the compute that brings a branch point back is the old one.
-  const isFed =
-    endLsn < best.flushLsn || branchesBeyond(pageserver, endLsn).length > 0 || mayHideMore(input, best, committedLsn);
+  // Only seeds show whether the compute that brings a branch point back is the old one. None does once its history was replaced.
+  const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
+  const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
   return isFed ? { ...none, source: best.id, lsn: endLsn } : copy;
 }
 
