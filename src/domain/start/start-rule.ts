@@ -45,7 +45,8 @@ export function mustSeal(
     // best replica: all may share the damage, or all may be asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    return isManaged && canBeReplaced && refusal !== 'WalDamaged';
+    // A copy that may not interrupt a compute can wait for hours, and has not checked the others' files yet.
+    return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
   // A start by order gives up a timeline that nobody has, so that a compute can begin again at the pageserver's
   // position.

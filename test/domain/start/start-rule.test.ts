@@ -32,6 +32,12 @@ test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
   ],
   ['a damaged one that the quorum needs', false, { own: 'Doubted', others: ['Present', 'Lost'] }, { isManaged: true }],
   ['one whose damage all share', false, { own: 'Doubted', refusal: 'WalDamaged' }, { isManaged: true }],
+  [
+    'one whose copy waits for the compute',
+    false,
+    { own: 'Doubted', refusal: 'WaitingForCompute' },
+    { isManaged: true },
+  ],
   ['what nobody has', true, { refusal: 'AllReplicasLost' }],
   ['what nobody has, after start-now', false, { refusal: 'AllReplicasLost' }, { isOrdered: true }],
   ['a lost quorum, after start-now', true, { refusal: 'QuorumLost' }, { isOrdered: true }],
