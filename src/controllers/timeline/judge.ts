@@ -21,7 +21,7 @@ import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
-import { isRepairForbidden, withRepair } from './repair-outcome.ts';
+import { isRepairForbidden, judgeRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
 import { judgeDoubt } from './rescue/doubted-branch.ts';
@@ -59,7 +59,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
-  const ofReplicas = withRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
+  const ofReplicas = judgeRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
   const outcome = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {

@@ -14,7 +14,7 @@ import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
 import { FILE_INTERVALS } from '../state/schedule.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
 import { clusterKeyOf } from '../state/timeline-keys.ts';
-import { addressOf, addressOfObject, unlessRefused, withAdvice, withSetting } from './advise.ts';
+import { addressOf, addressOfObject, factsOf, tell, type Told } from './advise.ts';
 import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isTransientProgress } from './requeue.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -70,13 +70,9 @@ export class Reporter {
   async report(context: ReconcileContext, judged: Judged, signal: AbortSignal): Promise<void> {
     const { inventory } = this.options;
     const object = await inventory.ensure(context, signal);
-    const outcome = withAdvice(
-      withSetting(context, unlessRefused(judged, object !== undefined)),
-      addressOf(context, object),
-      judged.planned.replicas,
-    );
-    if (object === undefined) this.reportOnCluster(context, judged, outcome);
-    else await this.reportOnObject(context, object, judged, outcome, signal);
+    const told = tell(judged.outcome, addressOf(context, object), () => factsOf(context, judged));
+    if (object === undefined) this.reportOnCluster(context, judged, told.outcome);
+    else await this.reportOnObject(context, object, judged, told, signal);
     // Mark it only after the write, so that the next reconcile repeats a write that has failed.
     context.tracking.markReported();
     await inventory.prune(context, judged, signal);
@@ -86,14 +82,14 @@ export class Reporter {
   async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
     const { statusWriter, storable, clock } = this.options;
     const { status: before = {}, spec } = object;
-    const outcome = withAdvice(problem, addressOfObject(object));
-    const status = buildUnreadStatus(object, outcome, clock.wallTimeMs());
+    const told = tell(problem, addressOfObject(object));
+    const status = buildUnreadStatus(object, told, clock.wallTimeMs());
     if (!needsStatusUpdate(storable(before), storable(status))) return;
     await statusWriter.write(object, status, signal);
     this.announce(
       object,
       { cluster: clusterKeyOf(object), tenant: spec.tenantId, timeline: spec.timelineId },
-      newEvents(before, status, outcome),
+      newEvents(before, status, told.outcome),
     );
   }
 
@@ -115,12 +111,12 @@ export class Reporter {
     context: ReconcileContext,
     object: SafekeeperTimeline,
     judged: Judged,
-    outcome: Outcome,
+    told: Told,
     signal: AbortSignal,
   ): Promise<void> {
     const { cluster, status: before, tracking, paused } = context;
     const { clock } = this.options;
-    const status = buildStatus(context, object, judged, outcome);
+    const status = buildStatus(context, object, judged, told);
     const isDue =
       (this.hasNews(context, judged, status) && !awaitsAnnouncedRestart(before, status, judged.rescuing?.restarting)) ||
       arePositionsOutdated(
@@ -135,7 +131,7 @@ export class Reporter {
     if (!isDue) return;
     const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
     const about = isPartOfMassLoss(cluster, judged.verdict) ? undefined : object;
-    this.announce(about, correlation(context), [pause, ...newEvents(before, status, outcome, tracking)]);
+    this.announce(about, correlation(context), [pause, ...newEvents(before, status, told.outcome, tracking)]);
   }
 
   private hasNews(context: ReconcileContext, judged: Judged, status: SafekeeperTimelineStatus): boolean {

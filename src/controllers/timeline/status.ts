@@ -34,15 +34,15 @@ import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 import { storeCommand } from '../../api/command.ts';
-import type { Address } from '../../domain/advice.ts';
-import { addressOf, addressOfObject } from './advise.ts';
+import type { Address, Advice } from '../../domain/advice.ts';
+import { addressOf, addressOfObject, type Told } from './advise.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(
   context: ReconcileContext,
   object: SafekeeperTimeline,
   { planned, rescuing }: Judged,
-  outcome: Outcome,
+  { outcome, advice }: Told,
 ): SafekeeperTimelineStatus {
   const {
     record,
@@ -65,7 +65,7 @@ export function buildStatus(
   };
   return {
     ...outcomeEntries(object, before, outcome, { ...planned, paused }, clock.wallTimeMs()),
-    advice: adviceEntry(outcome, addressOf(context, object)),
+    advice: adviceEntry(advice, addressOf(context, object)),
     ...factEntries(facts, outcome.kind === 'Settled'),
     redundancy: redundancyOf(planned),
     replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
@@ -91,7 +91,7 @@ function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescu
 /** The status of an object whose replicas were not read. It keeps everything that the previous status remembers. */
 export function buildUnreadStatus(
   object: SafekeeperTimeline,
-  outcome: Outcome,
+  { outcome, advice }: Told,
   wallTimeMs: number,
 ): SafekeeperTimelineStatus {
   const { donor: _donor, proposal: _proposal, recovery: _recovery, ...before } = object.status ?? {};
@@ -100,15 +100,15 @@ export function buildUnreadStatus(
     ...before,
     ...outcomeEntries(object, before, outcome, { members: undefined, replicas: [], paused: undefined }, wallTimeMs),
     ...handledDecisions(object, before, [], undefined),
-    advice: adviceEntry(outcome, addressOfObject(object)),
+    advice: adviceEntry(advice, addressOfObject(object)),
     membersWhenWhole: wasReady ? before.members : before.membersWhenWhole,
     redundancy: redundancyWithoutReplicas(outcome, before.redundancy),
   };
 }
 
-function adviceEntry(outcome: Outcome, address: Address): SafekeeperTimelineStatus['advice'] {
-  if (!('advice' in outcome) || outcome.advice === undefined) return undefined;
-  const { text, action } = outcome.advice;
+function adviceEntry(advice: Advice | undefined, address: Address): SafekeeperTimelineStatus['advice'] {
+  if (advice === undefined) return undefined;
+  const { text, action } = advice;
   return { text: cut(`${text}.`), ...storeCommand(action, address) };
 }
 

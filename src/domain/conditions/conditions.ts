@@ -6,6 +6,7 @@ import { type Condition, type ConditionType, type Reason, REASONS, type Remedy }
 import { ATTEMPTS_BEFORE_STALLED } from '../recovery/recovery-policy.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Advice } from '../advice.ts';
+import type { RepairCause } from '../next-steps/timeline-steps.ts';
 
 /** A problem with the resource itself, found before any replica is judged. */
 export type ResourceProblem = Extract<
@@ -39,9 +40,10 @@ export type Outcome =
   | (Omit<Extract<Plan, { kind: 'Wait' }>, 'stalled'> & {
       readonly stalled: Reason | undefined;
       readonly isPlanned?: boolean;
+      readonly repairCause?: RepairCause;
     })
   /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
-  | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean })
+  | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean; readonly repairCause?: RepairCause })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
   /** It cannot go on under its id, and was given up. */
   | { readonly kind: 'Retired'; readonly message: string }

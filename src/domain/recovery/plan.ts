@@ -12,6 +12,8 @@ import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 import { type Advice, ANYWHERE, describeAdvice } from '../advice.ts';
+import type { LostQuorum } from '../next-steps/lost-quorum.ts';
+import { nextStepOf, type TimelineTrouble } from '../next-steps/timeline-steps.ts';
 
 /** The ids of proposals that a person has approved or forced by annotation. */
 export interface Decisions {
@@ -154,9 +156,10 @@ export interface Probe {
   readonly timeoutMs: number;
 }
 
-/** What a person can do about a plan that waits or is blocked. */
+/** What the table in next-steps gets from a plan that waits or is blocked. People see only the table's answer. */
 interface Advised {
-  readonly advice?: Advice | undefined;
+  /** The cause, or else work by hand that only this plan can describe. */
+  readonly advice?: LostQuorum | Advice | undefined;
   /**
    * Set if the advice is to restart this safekeeper. For a pod, the advice is given only if
    * protection/disruptions/gate.ts allows it.
@@ -227,15 +230,26 @@ export function blocked(
   reason: BlockedReason,
   message: string,
   remedy?: Remedy,
-  advice?: Advice,
+  advice?: Advised['advice'],
 ): Extract<Plan, { kind: 'Blocked' }> {
   return { kind: 'Blocked', reason, message, proposal: undefined, remedy, advice };
 }
 
+/** What the plan alone knows of its trouble. */
+export function troubleOf({
+  reason,
+  stalled,
+  remedy,
+  advice,
+}: Pick<TimelineTrouble, 'reason' | 'stalled' | 'remedy'> & Advised) {
+  const cause = advice !== undefined && 'cause' in advice ? { lostQuorum: advice } : { byHand: advice };
+  return { reason, stalled, remedy, ...cause };
+}
+
 /** The message with its advice, for callers that know no Kubernetes object. */
-export function describePlan(
-  { message, advice }: Extract<Plan, { kind: 'Wait' | 'Blocked' }>,
-  timeline?: TenantTimelineId,
-): string {
-  return advice === undefined ? message : `${message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
+export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
+  if (plan.advice === undefined) return plan.message;
+  // Such callers cannot know what a rescue needs. The command `rescue` says that itself.
+  const { advice = [] } = nextStepOf({ ...troubleOf(plan), hasObject: true, isRescuable: true });
+  return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

@@ -7,17 +7,16 @@ import { blocked, type Plan, type PlanInput } from './plan.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
-import type { Advice } from '../advice.ts';
+import type { LostQuorum } from '../next-steps/lost-quorum.ts';
 
 // Texts for people who decide about a timeline whose quorum is lost.
 
 const COPY_FIRST =
   " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
 
-/** The advice for a lost quorum: what to keep running, and the command `rescue`. */
-export function adviseRescue(note?: string): Advice {
-  const text = 'Keep computes and pageservers running. Bring a lost disk back, or go on from what is left';
-  return { text, action: { kind: 'Rescue' }, note };
+/** The cause for which the table of next steps offers a rescue. */
+export function adviseRescue(note?: string): LostQuorum {
+  return { cause: 'DisksLost', note };
 }
 
 /** Undefined unless two histories were committed. */
@@ -30,10 +29,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
     'QuorumLost',
     `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
     'Rescue',
-    {
-      text: 'Keep pageservers running. A rescue keeps the history that the pageserver has',
-      action: { kind: 'Rescue' },
-    },
+    { cause: 'TwoHistories' },
   );
 }
 

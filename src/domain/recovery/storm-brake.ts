@@ -1,6 +1,5 @@
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { formatTenantTimelineId } from '../ids.ts';
-import type { Advice } from '../advice.ts';
 
 export interface LostReplica extends TenantTimelineId {
   readonly safekeeperId: SafekeeperId;
@@ -68,13 +67,6 @@ export function stormBrake(input: StormInput): string | undefined {
       : 'Check the safekeepers and their storage.';
   return `${worst.timelines} ${worst.timelines === 1 ? 'timeline' : 'timelines'} lost replicas on ${worst.safekeepers} safekeepers at once, so no recovery is started. ${advice}`;
 }
-
-/** The advice when the brake is on because of lost replicas, and not because of unreachable safekeepers. */
-export const RELEASE_BRAKE = {
-  text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
-  action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },
-  note: 'Set it back afterwards.',
-} satisfies Advice;
 
 /** Counts the different keys in a moving window. */
 class Counter {

@@ -22,7 +22,7 @@ import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
 import { nameSafekeepers } from './words.ts';
 import { type Address, MAKE_OBJECTS } from '../../domain/advice.ts';
-import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
+import { RELEASE_BRAKE } from '../../domain/next-steps/timeline-steps.ts';
 import { isDecidable } from '../../api/rescue.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 import { readFix } from './commands.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { withAdvice } from '../../../src/controllers/timeline/advise.ts';
+import { tell } from '../../../src/controllers/timeline/advise.ts';
 import type { TenantTimelineId } from '../../../src/domain/ids.ts';
 import { blocked } from '../../../src/domain/recovery/plan.ts';
 import { resolveMembers } from '../../../src/domain/members/recovery-members.ts';
-import { judgeReplicas } from '../../../src/domain/replicas/replica-state.ts';
+import { isWitness, judgeReplicas } from '../../../src/domain/replicas/replica-state.ts';
 import { ids, LOST, observe, present } from '../../support/domain/observations.ts';
 
 const ADDRESS = { namespace: 'neon', object: 'a', timeline: { tenantId: 'a1', timelineId: 'b2' } as TenantTimelineId };
@@ -16,11 +16,11 @@ function advice(...holders: number[]): string {
   );
   const resolution = resolveMembers(observation, { declared: undefined, cluster: all });
   if (resolution.kind !== 'MembersUnknown') throw new Error(`unexpected ${resolution.kind}`);
-  return withAdvice(
-    blocked('MembersUnknown', resolution.message, 'NameMembers'),
-    ADDRESS,
-    judgeReplicas(all, observation, new Map(), { disks: new Map() }),
-  ).message;
+  const witnesses = judgeReplicas(all, observation, new Map(), { disks: new Map() })
+    .filter(isWitness)
+    .map(({ id }) => id);
+  return tell(blocked('MembersUnknown', resolution.message, 'NameMembers'), ADDRESS, () => ({ witnesses })).outcome
+    .message;
 }
 
 test('the command for unknown members never leaves out a member that lost its replica', () => {
@@ -36,6 +36,6 @@ test('an advised request names the timeline, also behind a long message', () => 
     text: 'Send this',
     action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
   } as const;
-  const { message } = withAdvice(blocked('TimelineDeleted', 'x'.repeat(5_000), undefined, advice), ADDRESS);
+  const { message } = tell(blocked('TimelineDeleted', 'x'.repeat(5_000), undefined, advice), ADDRESS).outcome;
   expect(message.slice(0, 2_048)).toContain('Send this: `DELETE /v1/tenant/a1/timeline/b2?only_local=true`.');
 });

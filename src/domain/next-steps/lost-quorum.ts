@@ -1,0 +1,33 @@
+import type { Action, Advice } from '../advice.ts';
+import type { Alternative } from './way.ts';
+
+/** What a plan returns instead of advice if only a person can accept a loss. `note` has whole sentences about this case. */
+export interface LostQuorum {
+  readonly cause: 'DisksLost' | 'TwoHistories';
+  readonly note?: string | undefined;
+}
+
+export const KEEP_COPIES: Advice = {
+  text: 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits',
+};
+
+export const BRING_DISK_BACK: Advice = { text: 'If a lost disk still exists, bring it back, which loses nothing' };
+
+export const RESCUE_TERMS = {
+  onlyIf: 'no lost disk can come back',
+  price: 'commits that only the lost disks had are lost',
+} as const;
+
+/**
+ * Advises the rescue if the command would begin it as it is planned, and otherwise the command that shows what the plan
+ * needs.
+ */
+export function offerRescue(isRescuable: boolean, action: Action = { kind: 'Rescue' }): Advice {
+  return isRescuable
+    ? { text: 'Go on from what is left, after reading and confirming the plan', action }
+    : { text: 'See what a rescue needs to go on from what is left', action: { kind: 'ShowRescue' } };
+}
+
+export function rescueInstead(isRescuable: boolean, action?: Action): Alternative {
+  return { ...RESCUE_TERMS, ...offerRescue(isRescuable, action) };
+}

@@ -1,0 +1,59 @@
+import type { Advice } from '../advice.ts';
+import type { SafekeeperId } from '../ids.ts';
+
+/** An objection of protection/disruptions/gate.ts to the restart of a pod. */
+export interface Refusal {
+  readonly reason: string;
+  /** Completes a sentence after "because". */
+  readonly message: string;
+  /** It ends by itself. */
+  readonly isPassing: boolean;
+  readonly advice?: Advice | undefined;
+}
+
+/** What is known about restarting a safekeeper that runs in a pod. */
+export interface PodRestart {
+  readonly id: SafekeeperId;
+  /** Undefined until the operator has read it. */
+  readonly pod: string | undefined;
+  /** Why a person may not restart it. */
+  readonly refusals: readonly Refusal[];
+  /** False if a plain restart helps. */
+  readonly needsRestore: boolean;
+}
+
+/** Advises, with `text`, to restart the pod if that is allowed. Otherwise it says what has to happen first. */
+export function restartPod(
+  { id, pod, refusals, needsRestore }: PodRestart,
+  byHand: Advice | undefined,
+  text = `Restart the pod of safekeeper ${id}`,
+): Advice {
+  if (pod === undefined) return { text: `Wait until the operator has read the pod of safekeeper ${id}` };
+  const note = byHand?.note;
+  const refusal = refusals.find(({ reason }) => reason !== 'NoRestore' || needsRestore);
+  if (refusal !== undefined) return { ...(workByHand(byHand, refusals) ?? keepPod(pod, refusal)), note };
+  return {
+    text,
+    note,
+    action: refusals.length > 0 ? { kind: 'DeletePod', pod } : { kind: 'Repair', safekeeper: Number(id) },
+  };
+}
+
+/** The work by hand, if the safekeeper may stop but a new pod would not repair it. */
+function workByHand(byHand: Advice | undefined, refusals: readonly Refusal[]): Advice | undefined {
+  const [first] = refusals;
+  if (byHand === undefined || first === undefined || !refusals.every(allowsWorkByHand)) return undefined;
+  return followedBy(`${byHand.text}. Deleting its pod does not help, because ${first.message}`, first.advice);
+}
+
+export function allowsWorkByHand({ reason }: Refusal): boolean {
+  return reason === 'NoController' || reason === 'NoRestore';
+}
+
+export function keepPod(pod: string, { message, advice, isPassing }: Refusal): Advice {
+  return followedBy(`Pod ${pod} must not be restarted${isPassing ? ' yet' : ''}, because ${message}`, advice);
+}
+
+function followedBy(text: string, advice: Advice | undefined): Advice {
+  return advice === undefined ? { text } : { ...advice, text: `${text}. ${advice.text}` };
+}

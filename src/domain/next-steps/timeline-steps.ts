@@ -1,0 +1,202 @@
+import { nameAll } from '../../base/text.ts';
+import type { Action, Advice } from '../advice.ts';
+import type { Reason, Remedy } from '../conditions/reasons.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { USUAL_MEMBER_COUNT } from '../membership.ts';
+import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
+import { type PodRestart, type Refusal, restartPod } from './restart.ts';
+import { marked } from './way.ts';
+
+// The table that says what a person should do about one timeline.
+
+/** Why a bad replica has not been replaced yet. */
+export type RepairCause = { readonly id: SafekeeperId } & (
+  | {
+      readonly kind: /** `restore` fails for a reason that a restart does not change. */
+        | 'RestoreFails'
+        /** `fencing: Never` forbids the copy while a compute is connected. */
+        | 'FenceForbidden'
+        /** The operator restarts no pod here. */
+        | 'LeftToPerson'
+        | 'RestartChangedNothing'
+        | 'RestartsKeepFailing'
+        /** The operator restarts the pod after a pause. */
+        | 'RestartPaused'
+        | 'RestartDue';
+    }
+  /** The operator may not restart the pod. */
+  | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }
+  /** This repair and that of another timeline wait for each other. `others` are the members that are no witnesses. */
+  | {
+      readonly kind: 'RepairsWait';
+      readonly witnesses: readonly SafekeeperId[];
+      readonly others: readonly SafekeeperId[];
+    }
+);
+
+/** The object whose spec decides a recovery setting. */
+export type SettingOwner = 'Cluster' | 'Timeline';
+
+/** All that the next step of a timeline depends on. */
+export interface TimelineTrouble {
+  readonly reason: Reason;
+  /** Set if the operator waits, and waiting alone no longer helps. */
+  readonly stalled?: Reason | undefined;
+  readonly remedy?: Remedy | undefined;
+  readonly lostQuorum?: LostQuorum | undefined;
+  readonly repair?: RepairCause | undefined;
+  /** Of the safekeeper in `repair`. Undefined if safekeepers do not run in pods. */
+  readonly restart?: PodRestart | undefined;
+  /** Work on a disk, or a request to Neon, that only the rule which found the trouble can describe. */
+  readonly byHand?: Advice | undefined;
+  readonly hasObject: boolean;
+  /** Whether `rescue` would begin its plan as it is. */
+  readonly isRescuable?: boolean;
+  /** Set while fencing is `Never`. */
+  readonly forbidsFence?: boolean;
+  readonly owners?: Readonly<Record<'mode' | 'fencing', SettingOwner>>;
+  /** The storm brake ends by itself when these safekeepers return. */
+  readonly areTooManyAway?: boolean;
+  /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
+  readonly replacedMajority?: readonly SafekeeperId[] | undefined;
+  readonly witnesses?: readonly SafekeeperId[];
+}
+
+/** `Nothing` ends the search: the operator does the work. Undefined and false leave the answer to the next row. */
+type Row = (trouble: TimelineTrouble) => Advice | 'Nothing' | false | undefined;
+
+/** The advice when the brake is on because of lost replicas, and not because of unreachable safekeepers. */
+export const RELEASE_BRAKE = {
+  text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
+  action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },
+  note: 'Set it back afterwards.',
+} satisfies Advice;
+
+/** The first row that answers decides. */
+const ROWS = {
+  AllowFence: (trouble) =>
+    (trouble.repair?.kind === 'FenceForbidden' ||
+      (trouble.reason === 'WaitingForCompute' && trouble.forbidsFence === true)) &&
+    allowFence(trouble),
+  EnableRecovery: ({ reason, owners }) =>
+    reason === 'RecoveryDisabled' && {
+      text: 'Restore it by hand, or change the mode',
+      action: setRecovery(owners?.mode, 'mode', 'Automatic'),
+    },
+  ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
+  LevelWitnesses: ({ repair }) => repair?.kind === 'RepairsWait' && levelWitnesses(repair),
+  // An obstacle that also keeps a person from restarting the pod.
+  RemoveObstacle: ({ repair, restart }) =>
+    repair?.kind === 'RestartBlocked' &&
+    restart?.refusals.some(({ reason }) => reason === repair.obstacle.reason) === true &&
+    (repair.obstacle.advice ?? 'Nothing'),
+  ReadPodLog: (trouble) =>
+    trouble.repair?.kind === 'RestartChangedNothing' &&
+    readLog(trouble, `Check the log and the disk of safekeeper ${trouble.repair.id}`),
+  ReadRestoreLog: (trouble) =>
+    trouble.repair?.kind === 'RestartsKeepFailing' &&
+    readLog(trouble, 'See the log of its restore container', 'restore'),
+  RemoveCauseAndRestart: ({ repair, restart, byHand }) =>
+    repair?.kind === 'RestoreFails' &&
+    restart !== undefined &&
+    restartPod(restart, byHand, 'Remove the cause, and restart its pod'),
+  RestartEarlier: ({ repair, restart, byHand }) =>
+    repair?.kind === 'RestartPaused' &&
+    restart?.refusals.length === 0 &&
+    restartPod(restart, byHand, 'You can do it earlier'),
+  LeaveToOperator: ({ repair }) => (repair?.kind === 'RestartPaused' || repair?.kind === 'RestartDue') && 'Nothing',
+  RestartPod: ({ restart, byHand }) => restart !== undefined && restartPod(restart, byHand),
+  Rescue: ({ lostQuorum, hasObject, isRescuable }) =>
+    lostQuorum !== undefined && adviseOnLoss(lostQuorum, hasObject && isRescuable === true),
+  WorkByHand: ({ byHand }) => byHand,
+  UndoReplacements: ({ stalled, replacedMajority }) =>
+    stalled === 'ReplicaUnreachable' && replacedMajority !== undefined && undoReplacements(replacedMajority),
+  DeleteObject: ({ remedy }) =>
+    remedy === 'DeleteObject' && {
+      text: 'No timeline is deleted when you delete this object',
+      action: { kind: 'DeleteObject' },
+    },
+  NameMembers: ({ remedy, witnesses = [] }) => remedy === 'NameMembers' && nameMembers(witnesses),
+} satisfies Record<string, Row>;
+
+export type TimelineRow = keyof typeof ROWS;
+export const TIMELINE_ROWS = Object.keys(ROWS) as TimelineRow[];
+
+const NEED_OBJECT: ReadonlySet<Action['kind'] | undefined> = new Set([
+  'DeleteObject',
+  'SetTimeline',
+  'AnnotateTimeline',
+] as const);
+
+/** The row that decides, and its advice. Without advice there is nothing to do, or the message has said it. */
+export function nextStepOf(trouble: TimelineTrouble): { readonly row?: TimelineRow; readonly advice?: Advice } {
+  for (const row of TIMELINE_ROWS) {
+    const advice = (ROWS[row] as Row)(trouble);
+    if (advice === undefined || advice === false) continue;
+    if (advice === 'Nothing') return { row };
+    return trouble.hasObject || !NEED_OBJECT.has(advice.action?.kind)
+      ? { row, advice }
+      : { row, advice: { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' } };
+  }
+  return {};
+}
+
+/** A timeline's status stores one command, so the harmless step and its alternative are one piece of advice. */
+function adviseOnLoss({ cause, note }: LostQuorum, isRescuable: boolean): Advice {
+  const [lead, { text, action }] =
+    cause === 'TwoHistories'
+      ? ['Keep pageservers running. A rescue keeps the history that the pageserver has', offerRescue(isRescuable)]
+      : [`Keep computes and pageservers running. ${BRING_DISK_BACK.text}`, marked(rescueInstead(isRescuable))];
+  return { text: `${lead}. ${text}`, action, note };
+}
+
+function allowFence({ owners }: TimelineTrouble): Advice {
+  return {
+    text: 'Stop the compute until the replica is restored, or allow a short pause of its commits',
+    action: setRecovery(owners?.fencing, 'fencing', 'Always'),
+  };
+}
+
+export function setRecovery(owner: SettingOwner | undefined, field: 'mode' | 'fencing', value: string): Action {
+  return { kind: owner === 'Timeline' ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
+}
+
+/**
+ * If the witnesses have the same WAL, they outvote the hollow replica, so one of them can restart for the other timeline.
+ * Only a compute can bring them to the same WAL. But an ordinary one could be elected by the hollow replica and the
+ * lagging witness, so it must not reach the hollow one. Leaving that out of its list would lower its quorum, hence the
+ * closed port.
+ */
+function levelWitnesses({ witnesses, others }: Extract<RepairCause, { kind: 'RepairsWait' }>): Advice {
+  return {
+    text:
+      `Start a compute whose neon.safekeepers has a closed port for ${nameAll('safekeeper', others)}: without that, a compute could drop commits. ` +
+      `Stop it when ${nameAll('safekeeper', witnesses)} have the same WAL, and put the port back`,
+  };
+}
+
+function readLog({ restart, byHand }: TimelineTrouble, text: string, container?: string): Advice {
+  const pod = restart?.pod;
+  return { text, action: pod === undefined ? undefined : { kind: 'Logs', pod, container }, note: byHand?.note };
+}
+
+function undoReplacements(gone: readonly SafekeeperId[]): Advice {
+  return {
+    text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
+    note: 'Where a disk is gone for good, an empty one will do. Commits that only it had are lost, and a rescue follows.',
+  };
+}
+
+/** This is no number, so the patch is invalid until somebody has read it and filled it in. */
+const PLACEHOLDER = 'ID';
+
+/**
+ * Suggests the safekeepers that have the timeline, and a placeholder for each that must have lost it: a timeline has an
+ * odd number of members, usually three. If the lost member were left out, the timeline would count as safe.
+ */
+function nameMembers(witnesses: readonly SafekeeperId[]): Advice {
+  const members: Array<number | string> = witnesses.map(Number);
+  while (members.length < USUAL_MEMBER_COUNT || members.length % 2 === 0) members.push(PLACEHOLDER);
+  const explained = members.includes(PLACEHOLDER) ? `, with an id in place of each "${PLACEHOLDER}"` : '';
+  return { text: `A patch sets the members${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
+}

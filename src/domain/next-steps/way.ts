@@ -1,0 +1,23 @@
+import type { Advice } from '../advice.ts';
+
+/** A way out that costs something. It is never the recommended step. */
+export interface Alternative extends Advice {
+  /** Completes "only if". */
+  readonly onlyIf: string;
+  /** Completes "Its price:". */
+  readonly price: string;
+}
+
+/** A harmless step, or an alternative to it. */
+export type Way = Advice | Alternative;
+
+export function isAlternative(way: Way): way is Alternative {
+  return 'price' in way;
+}
+
+/** Puts the mark, the condition and the price of an alternative before its text, so that nobody reads the command first. */
+export function marked(way: Way): Advice {
+  if (!isAlternative(way)) return way;
+  const { onlyIf, price, text, ...rest } = way;
+  return { ...rest, text: `Alternative, only if ${onlyIf}. Its price: ${price}. ${text}` };
+}
