@@ -62,14 +62,8 @@ export function judgeRepair(
   const id = target ?? outcome.restart?.id;
   if (id === undefined) return outcome;
   const { failure } = context.cluster.repairOutlooks.of(id);
-  if (failure !== undefined && isLasting(failure) && covers(failure, [context.record.name.key])) {
-    const message = `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help.`;
-    const isSealed = outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed';
-    const told = isSealed
-      ? { ...blocked('ReplicaSealed', message, 'RestartSafekeeper'), advice: outcome.advice }
-      : outcome;
-    return { ...told, message, repairCause: { kind: 'RestoreFails', id } };
-  }
+  if (failure !== undefined && isLasting(failure) && covers(failure, [context.record.name.key]))
+    return cannotRestore(id, outcome, failure);
   if (isRepairForbidden(context, planned))
     return needsPerson(outcome, 'With fencing Never it gets no copy while a compute is connected.', {
       kind: 'FenceForbidden',
@@ -81,6 +75,13 @@ export function judgeRepair(
   if (target !== undefined && mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
   const isDue = outcome.kind === 'Blocked' || outcome.stalled !== undefined;
   return isDue ? { ...outcome, repairCause: { kind: 'LeftToPerson', id } } : outcome;
+}
+
+function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailure): Outcome {
+  const message = `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help.`;
+  const isSealed = outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed';
+  const told = isSealed ? blocked('ReplicaSealed', message, 'RestartSafekeeper', outcome.advice) : outcome;
+  return { ...told, message, repairCause: { kind: 'RestoreFails', id } };
 }
 
 /** Two repairs that wait for each other, and that could go on if the witnesses had the same WAL. */
