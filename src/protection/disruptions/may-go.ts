@@ -96,7 +96,10 @@ export function absentIds(view: ClusterView, id: number | undefined): number[] {
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  return neededIds(view).filter(
+  // A safekeeper that was declared gone counts while the operator is restarting it.
+  const repair = view.status.protection?.repair;
+  const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
+  return [...new Set([...neededIds(view), ...restarted])].filter(
     (other) => other !== id && !view.pods.some((pod) => idOf(view, pod) === other && fits(pod)),
   );
 }

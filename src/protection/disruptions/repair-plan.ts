@@ -17,6 +17,10 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
+/** A safekeeper that was declared gone, has returned and was restarted counts as gone again after this time. */
+const GONE_AGAIN_MS = 2 * 60_000;
+/** The same while its `restore` container responds, which may be copying. */
+const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /** A rescue that replays remote WAL restarts one safekeeper this many times. */
 const RESCUE_RESTARTS = 4;
@@ -59,7 +63,7 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
       );
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
-    if (!isBack && !crashesAgain && neededIds(view).includes(safekeeper)) return result(last);
+    if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
     // No backoff if other safekeepers were away, because the restart then had no witnesses to copy from.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
@@ -83,6 +87,18 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     return result({ safekeeper, podUid, timelines, isCrashing, cause, restarts, decidedAt: formatTimestamp(nowMs) });
   }
   return result(last);
+}
+
+/**
+ * Whether the repair waits for its pod to come back. That includes a safekeeper which a person has declared gone, because its
+ * restart may be the only reason why it does not respond.
+ */
+function isAwaited(view: GateView, { safekeeper, decidedAt }: Repair): boolean {
+  const isGone = view.status.maintenance?.gone?.includes(safekeeper) === true;
+  const isRestoring =
+    view.status.safekeepers?.some(({ id, waiting }) => id === safekeeper && waiting === true) === true;
+  const isRecent = Math.abs(view.nowMs - Date.parse(decidedAt)) < (isRestoring ? GONE_IN_RESTORE_MS : GONE_AGAIN_MS);
+  return neededIds(view).includes(safekeeper) || (isGone && isRecent);
 }
 
 const UNCHANGED = { result: 'Unchanged', until: undefined } as const;
