@@ -108,7 +108,7 @@ export class ClusterProtection {
       injection: injectionOf(observed, this.options.webhook?.service.name),
       ...nodes.protection,
     };
-    cluster?.expectRepairs(planned.outlooks);
+    cluster?.expectRepairs(planned.outlooks, planned.refusalOfAll);
     if (
       planned.restart !== undefined ||
       isRestartInSight(observed) ||

@@ -8,6 +8,7 @@ import { type Marks, marksFor } from './disruptions/marks.ts';
 import { podToRepair } from './disruptions/may-go.ts';
 import { exceptOnProbation } from './disruptions/probation.ts';
 import { CRASHING, planRepair, type Repairs } from './disruptions/repair-plan.ts';
+import { planRestartOfAll } from './disruptions/restart-all.ts';
 import { gated, type Restart } from './disruptions/restart.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
 import type { RolloutStates } from './disruptions/rollout-state.ts';
@@ -36,6 +37,8 @@ export interface Plan {
   readonly withheld: ProtectionStatus['withheld'];
   readonly repairs: Repairs;
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
+  /** Why `repair --all` would refuse. */
+  readonly refusalOfAll: Blocker | undefined;
   /** At most one pod is restarted. */
   readonly restart: Restart | undefined;
 }
@@ -61,6 +64,7 @@ export function plan(seen: Observed): Plan {
         : undefined,
     webhook: planWebhook(observed),
     outlooks: outlooksOf(observed, repairs),
+    refusalOfAll: planRestartOfAll({ ...observed, rolloutStates: seen.rolloutStates }).blockers[0],
     restart: planRestart(observed, repairs),
   };
 }

@@ -47,7 +47,8 @@ export interface ScannedCluster {
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
   /** Whether that decision on `tenant/timeline` is known to be carried out now. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
-  readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
+  /** `refusalOfAll` says why `repair --all` would refuse. */
+  readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
    * The timelines for rosters; undefined before the first scan. Positions of `kept` stay while the WAL has only grown.
    */

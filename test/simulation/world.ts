@@ -41,6 +41,8 @@ export class World {
   /** Safekeepers that people have given up, and those that they have taken out of the SafekeeperCluster. */
   readonly retired = new Set<number>();
   readonly unlisted = new Set<number>();
+  /** The arguments of the `kubectl safekeepers` that a person is running now. */
+  command: readonly string[] = [];
   /** Stacks of errors that the product did not expect. */
   readonly bugs: string[] = [];
   readonly trace: ((line: string) => void) | undefined;

@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { drain, type DrainOptions } from '../../admin/drain.ts';
 import { inspectPod, type InspectPodOptions } from '../../admin/inspect-pod.ts';
 import { repair, type RepairOptions } from '../../admin/repair.ts';
+import { repairAll, type RepairAllOptions } from '../../admin/repair-all.ts';
 import { replace, type ReplaceOptions } from '../../admin/replace.ts';
 import { idOfSafekeeper, type NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
 import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
@@ -24,13 +25,23 @@ import { addResultOption, openNamedSession, openSession, type VerbFlags, withRes
 /** The flags for `Options`, whose `Field` may still be the name of a pod. */
 type Named<Options, Field extends string> = VerbFlags & Omit<Options, Field> & { [Key in Field]?: NamedSafekeeper };
 
-/** `repair 3`: exit code 3 when that is not safe, or was not confirmed. */
+type RepairFlags = RepairOptions & RepairAllOptions & VerbFlags & { readonly all?: boolean };
+
+/** `repair 3` and `repair --all`: exit code 3 when that is not safe, or was not confirmed. */
 export function repairCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('repair')
       .description("restart a safekeeper's pod, so that its restore container replaces bad replicas")
-      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
+      .argument('[safekeeper]', 'id of the safekeeper, or name of its pod; not with --all', parseSafekeeperOrPod),
   )
+    .addOption(
+      new Option('--all', 'restart the pods of all safekeepers at the same time; all commits pause').conflicts([
+        'newDisk',
+        'acceptLoss',
+        'timeline',
+      ]),
+    )
+    .option('--dry-run', 'with --all: only check, and print the pods and the timelines')
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
     .option('--accept-loss', 'with --new-disk: although the old disk may have the last copy of commits')
@@ -43,14 +54,18 @@ export function repairCommand(program: string): Command {
         .conflicts('newDisk'),
     )
     .option('-y, --yes', 'do not ask; what is given up is still printed')
-    .action(async (named: NamedSafekeeper, flags: RepairOptions & VerbFlags) => {
+    .action(async (named: NamedSafekeeper | undefined, flags: RepairFlags) => {
+      if ((named === undefined) !== (flags.all === true)) throw badUsage('give either a safekeeper or --all');
+      if (flags.dryRun === true && flags.all !== true) throw badUsage('--dry-run needs --all');
       if (flags.acceptLoss === true && flags.newDisk !== true) throw badUsage('--accept-loss needs --new-disk');
       await using session = withResult(await openNamedSession(flags), flags);
+      if (named === undefined) return await repairAll(session, flags);
       await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });
   return withExamples(addResultOption(command), [
     [`${program} repair 3`, 'check that the others suffice, and ask'],
     [`${program} repair 3 --new-disk`, 'when its node is gone for good'],
+    [`${program} repair --all`, 'when the repairs of several safekeepers wait for each other'],
   ]);
 }
 

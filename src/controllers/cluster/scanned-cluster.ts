@@ -2,7 +2,7 @@ import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
-import type { LastingBlocker } from '../../protection/disruptions/blocker.ts';
+import type { Blocker, LastingBlocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
@@ -46,7 +46,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
       })),
     }),
     isInForce: (timeline, decision) => cluster.timelines.get(timeline)?.verdict?.decisionInForce === decision,
-    expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
+    expectRepairs: (outlooks, refusalOfAll) => expectRepairs(cluster, outlooks, refusalOfAll),
     timelines: (kept) => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines, kept)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),
     restarting: () => (restarts.away === undefined ? undefined : Number(restarts.away)),
@@ -86,7 +86,11 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
  * Stores the outlook for each safekeeper's repair. Timelines whose outlook has changed are prioritized, so that their
  * status shows it at once.
  */
-function expectRepairs(cluster: ClusterRuntime, outlooks: ReadonlyMap<number, RepairOutlook>): void {
+function expectRepairs(
+  cluster: ClusterRuntime,
+  outlooks: ReadonlyMap<number, RepairOutlook>,
+  refusalOfAll: Blocker | undefined,
+): void {
   const records = [...cluster.timelines.values()];
   const waiting = records.filter(({ verdict }) => verdict?.repair !== undefined);
   const isUp = isUpIn(cluster.presence);
@@ -95,5 +99,6 @@ function expectRepairs(cluster: ClusterRuntime, outlooks: ReadonlyMap<number, Re
     return [id, isBlocked ? { ...outlook, obstacles: [...outlook.obstacles, NEEDED] } : outlook];
   };
   const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)));
+  cluster.repairOutlooks.updateRestartOfAll(refusalOfAll);
   cluster.schedule.prioritize(waiting.filter(({ verdict }) => changed.includes(Number(verdict?.repair))));
 }

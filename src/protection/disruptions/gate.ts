@@ -4,6 +4,7 @@ import { isPersistent } from '../pods/layout.ts';
 import { type Pod, workloadOf } from '../pods/pod.ts';
 import { USE_WORKLOAD, whyNotRestartable } from '../pods/restartable.ts';
 import type { EvictionWebhook } from '../proofs/eviction-probe.ts';
+import { whyHoldsUpOthers, whyMayBeDead, whyNotSameAgain } from './all-at-once.ts';
 import type { Blocker, BlockerReason, Objection } from './blocker.ts';
 import { whyBudgetHolds } from './budget-plan.ts';
 import type { Budgets } from './budget.ts';
@@ -30,6 +31,8 @@ export type Purpose =
   | 'Rollout'
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
+  /** The command `repair --all`. */
+  | 'RestartAll'
   /** The command `repair`, and all advice to restart a pod. */
   | 'Request'
   /** The pod does not serve, and the new one will differ: it is updated, or has no `restore`. */
@@ -64,13 +67,18 @@ type Rule = { readonly except: readonly Purpose[] } & (
  * Purposes for which the moment is chosen elsewhere. A new volume that the operator decides on has its limits in
  * new-disk-plan.ts.
  */
-const ORDERED = ['Request', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
+const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes for which the pod is meant to leave its node, or has nothing to lose there. */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes that do not need `restore` in the new pod. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
-/** All purposes but `Adopt`. Nothing is lost by skipping an adoption, so a mere doubt blocks it, but not these. */
+/**
+ * Purposes that a mere doubt does not block. It does block `Adopt`, because nothing is lost by skipping that, and `RestartAll`,
+ * which leaves no safekeeper running.
+ */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'Request'] as const;
+/** All purposes but `RestartAll`. */
+const NOT_ALL = [...NECESSARY, 'Adopt'] as const;
 
 /** The rules, in the order in which their objections are shown. */
 const RULES: Readonly<Record<BlockerReason, Rule>> = {
@@ -83,20 +91,22 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
       },
     except: ['Drain'],
   },
-  Unmanaged: { ask: whyNotRestartable, except: [...ORDERED, ...PLAIN] },
+  Unmanaged: { ask: whyNotRestartable, except: [...LEAVING, ...PLAIN, 'Request'] },
   WouldUpdate: {
     ask: (view, pod) =>
       view.rolloutStates?.get(pod) === 'OnDelete' && {
         message: 'a restart would also update it (OnDelete)',
         advice: { text: 'Finish the rollout' },
       },
-    except: NECESSARY,
+    except: [...NECESSARY, 'RestartAll'],
   },
+  WouldChange: { ask: whyNotSameAgain, except: NOT_ALL },
   Doubted: { ask: (view) => nameFinding(doubtAboutSuccessor(view, 'TooFewSafekeepers')), except: NECESSARY },
   NotRefilled: { ask: (view, pod, losesDisk) => losesDisk && whyNotRefilled(view, pod), except: PLAIN },
   SuccessorRefused: { ask: whyRefused, except: ['Revive', 'Drain'] },
   NoRestore: { ask: whyNoRestore, except: PLAIN },
   OutOfOrder: { ask: whyOutOfOrder, except: LEAVING },
+  HoldsUpOthers: { ask: whyHoldsUpOthers, except: NOT_ALL },
   Stranded: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => isCertain), except: LEAVING },
   MayStrand: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => !isCertain), except: NECESSARY },
   Paused: {
@@ -104,7 +114,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     except: ORDERED,
     isPassing: true,
   },
-  Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk'], isPassing: true },
+  PodMissing: { ask: whyMayBeDead, except: NOT_ALL, isPassing: true },
+  Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk', 'RestartAll'], isPassing: true },
   Unidentified: {
     ask: (view, pod) => idOf(view, pod) === undefined && 'it is not known which safekeeper it is',
     except: [...PLAIN, 'Adopt'],
@@ -123,11 +134,11 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   BudgetClosed: {
     ask: whyBudgetHolds,
     // Only for drains. For the other purposes, `Needed` asks whether this particular pod is needed.
-    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'Revive', 'NewVolume', 'GiveUpDisk'],
+    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
   RestartUnderWay: { ask: whyNotItsTurn, except: [], isPassing: true },
-  Unproven: { ask: whyUnproven, except: NECESSARY, isPassing: true },
+  Unproven: { ask: whyUnproven, except: [...NECESSARY, 'RestartAll'], isPassing: true },
   Untried: { ask: whyUntried, except: [...ORDERED, 'Revive'], isPassing: true },
   Unlocked: { ask: whyUnlocked, except: [...ORDERED, ...PLAIN, 'Adopt'], isPassing: true },
   SiteUnread: {

@@ -25,10 +25,7 @@ export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | un
   );
 }
 
-/**
- * Takes the turn for the pod, and returns the pod as it is now; undefined if somebody else was faster. Everybody writes
- * to the same pod, the first by name, and only to the version that they have read.
- */
+/** Takes the turn for the pod, and returns the pod as it is now; undefined if somebody else was faster. */
 export async function takeTurn(
   client: Pick<KubeClient, 'mergePatch'>,
   pods: readonly Pod[],
@@ -36,15 +33,31 @@ export async function takeTurn(
   nowMs: number,
   signal: AbortSignal,
 ): Promise<Pod | undefined> {
-  if (rivalOf(pods, pod, nowMs) !== undefined) return undefined;
+  return (await takeTurnFor(client, pods, [pod], nowMs, signal))[0];
+}
+
+/**
+ * Takes the turn for pods that go together, and returns them as they are now; none if somebody else was faster. The turn names
+ * the first of them: once that is terminating, the gate lets nobody else remove a pod. Everybody writes to the same pod, the
+ * first by name, and only to the version that they have read.
+ */
+export async function takeTurnFor(
+  client: Pick<KubeClient, 'mergePatch'>,
+  pods: readonly Pod[],
+  group: readonly Pod[],
+  nowMs: number,
+  signal: AbortSignal,
+): Promise<Pod[]> {
+  const [pod] = group;
+  if (pod === undefined || rivalOf(pods, pod, nowMs) !== undefined) return [];
   const { metadata } = pods.reduce((first, each) => (each.metadata.name < first.metadata.name ? each : first), pod);
   const annotations = { [podMarks.turn]: `${pod.metadata.uid} ${formatTimestamp(nowMs)}` };
   const patch = { metadata: { resourceVersion: metadata.resourceVersion, annotations } };
   try {
     const written = await client.mergePatch(PODS, metadata, patch, signal);
-    return written.metadata.uid === pod.metadata.uid ? written : pod;
+    return group.map((each) => (each.metadata.uid === written.metadata.uid ? written : each));
   } catch (error) {
-    if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return undefined;
+    if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return [];
     throw error;
   }
 }

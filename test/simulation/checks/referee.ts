@@ -6,7 +6,7 @@ import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge, SCAN_S } from './knowledge.ts';
 import { LastCopies } from './last-copy.ts';
 import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
-import { Removals } from './removals.ts';
+import { isRestartingAll, Removals } from './removals.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
@@ -151,7 +151,9 @@ export class Referee {
     neon.on('pod', () => this.noteDisturbance());
     neon.on('fault', () => this.rescues?.noteFault());
     neon.on('disruption', (safekeeper) =>
-      findings.add(reports.ofDisruption(safekeeper, this.advice.isRestarting(safekeeper))),
+      findings.add(
+        isRestartingAll(this.world) ? [] : reports.ofDisruption(safekeeper, this.advice.isRestarting(safekeeper)),
+      ),
     );
     neon.on('fence', (timeline, term) => {
       counts.fences++;

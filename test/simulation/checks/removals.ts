@@ -12,6 +12,11 @@ const IN_FLIGHT_S = 1;
 /** Later the other pod's absence is one like any other. */
 const AT_ONCE_S = 15;
 
+/** A person has agreed that all commits pause. */
+export function isRestartingAll({ command }: World): boolean {
+  return command[0] === 'repair' && command.includes('--all') && !command.includes('--dry-run');
+}
+
 /** What goes with a running pod: its place on a node, its data, or the majority that another removal has left. */
 export class Removals {
   private readonly world: World;
@@ -46,12 +51,14 @@ export class Removals {
     );
   }
 
+  /** A rescue may take pods together that have no intact replica, and so it needs no exception here. */
   *ofDisruption({ id, process }: Safekeeper): Generator<Finding> {
     const { world, knowledge, lately } = this;
     if (process === undefined) return;
     const isTaken = (other: number) =>
       lately.was(`${other} is taken away`, AT_ONCE_S) && !world.neon.safekeeper(other).process;
-    if (knowledge.isWatching) yield* this.ifNeeded('two pods are taken away at once', id, isTaken);
+    if (knowledge.isWatching && !isRestartingAll(world))
+      yield* this.ifNeeded('two pods are taken away at once', id, isTaken);
     lately.note(`${id} is taken away`, true);
   }
 

@@ -1,0 +1,64 @@
+import { entryOf } from '../pods/cluster-view.ts';
+import { stateOf } from '../pods/nodes.ts';
+import { isReady, type Pod } from '../pods/pod.ts';
+import { comesAfter } from '../pods/workloads.ts';
+import type { Objection } from './blocker.ts';
+import type { RolloutStates } from './rollout-state.ts';
+import type { SuccessorView } from './successor-rules.ts';
+
+// Rules of the gate that apply only when all pods are restarted at once: no pod is left then that keeps running, or that
+// shows first whether new pods work.
+
+/** Why the new pod might differ from this one, or not be created at all. */
+export function whyNotSameAgain(
+  { rolloutStates }: { readonly rolloutStates?: RolloutStates },
+  pod: Pod,
+): Objection | undefined {
+  const state = rolloutStates?.get(pod) ?? 'Released';
+  if (state === 'Current' || state === 'Unproven') return undefined;
+  if (state === 'Released')
+    return {
+      message: 'its StatefulSet or Deployment cannot be read, or is removing it',
+      advice: { text: 'Check that the workload exists, that it is not scaled down, and that you may read it' },
+    };
+  if (state === 'Surging')
+    return {
+      message: 'its Deployment may start a second pod on the same volume',
+      advice: { text: 'Give the Deployment one replica, and the strategy Recreate' },
+    };
+  return {
+    message: 'a rollout is pending, so all safekeepers would get the new pod template at once',
+    advice: { text: 'Finish the rollout, or undo the change of the template' },
+  };
+}
+
+/**
+ * A safekeeper that does not respond needs a kubelet that is known to work. If Kubernetes still calls its pod ready, the node may
+ * have just died.
+ */
+export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
+  if (pod.spec.nodeName === undefined) return 'it has no node';
+  if (entryOf(view, pod)?.reachable === true) return false;
+  const nodes = view.sites?.get(pod.metadata.uid ?? '')?.nodes ?? [];
+  const hasLivingNode = nodes.some(
+    (node) => node.metadata.name === pod.spec.nodeName && stateOf(node).state === 'Ready',
+  );
+  return (isReady(pod) || !hasLivingNode) && 'it does not respond, and its node may be down';
+}
+
+/**
+ * An OrderedReady StatefulSet creates the later pods only when this one is ready, so its `restore` must not wait for them. On a
+ * disk with replicas it never does. On one without, it waits for its peers unless the roster names every timeline.
+ */
+export function whyHoldsUpOthers(view: SuccessorView, pod: Pod): Objection | undefined {
+  const workload = view.owners?.get(pod)?.workload;
+  if (!view.pods.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, workload))) return undefined;
+  const { timelines = 0, lost = 0 } = entryOf(view, pod) ?? {};
+  const startsAlone = timelines > lost || view.status.protection?.timelines?.areAllNamed === true;
+  if (isReady(pod) && startsAlone) return undefined;
+  const why = isReady(pod) ? 'its restore container may wait for those pods' : 'it is not ready now';
+  return {
+    message: `its OrderedReady StatefulSet would create the later pods only when this one is ready, and ${why}`,
+    advice: { text: 'Repair that safekeeper first' },
+  };
+}

@@ -1,0 +1,58 @@
+import { findMissingPod } from '../../api/protection.ts';
+import { idOf, neededIds } from '../pods/cluster-view.ts';
+import { isTerminating, type Pod } from '../pods/pod.ts';
+import type { Blocker } from './blocker.ts';
+import { blockersOf, type GateView } from './gate.ts';
+
+/** What `repair --all` would do now. It is allowed if there is no blocker. */
+export interface RestartOfAll {
+  /** In the order of their deletion. */
+  readonly pods: readonly Pod[];
+  /** Those that need a person come first. Each message names its pod or safekeeper. */
+  readonly blockers: readonly Blocker[];
+}
+
+/**
+ * Plans the restart of all safekeepers at the same time. It does not ask whether the timelines can spare them, because all
+ * commits pause. It asks instead that each of them is expected to come back, with its disk and with `restore`. Safekeepers
+ * that no timeline depends on are left alone. A pure function.
+ */
+export function planRestartOfAll(view: GateView): RestartOfAll {
+  const ids = neededIds(view);
+  const staying = view.pods.filter((pod) => !isTerminating(pod));
+  const pods = staying.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) || idOf(view, pod) === undefined);
+  const absent = ids.filter((id) => pods.every((pod) => idOf(view, pod) !== id));
+  const blockers = [
+    ...absent.map((id) => passing('PodMissing', `safekeeper ${id} has no pod, or only one that is terminating`)),
+    ...ofCluster(view, pods),
+    ...pods.flatMap((pod) =>
+      blockersOf(view, pod, 'RestartAll').map((each) => ({
+        ...each,
+        message: `pod ${pod.metadata.name} has to stay: ${each.message}`,
+      })),
+    ),
+  ];
+  // Bad replicas stop first, so that they are never the only voters, even if the command is interrupted.
+  const badCount = (pod: Pod) => view.identities.find(({ id }) => id === idOf(view, pod))?.badReplicas?.length ?? 0;
+  return {
+    pods: pods.toSorted((a, b) => badCount(b) - badCount(a) || a.metadata.name.localeCompare(b.metadata.name)),
+    blockers: blockers.toSorted((a, b) => Number(a.isPassing) - Number(b.isPassing)),
+  };
+}
+
+function ofCluster({ status, spec }: GateView, pods: readonly Pod[]): Blocker[] {
+  if (pods.length === 0) return [passing('PodMissing', 'no safekeeper has a pod')];
+  if (findMissingPod(status.protection) !== undefined)
+    return [passing('PodMissing', 'a safekeeper that was never seen has no pod')];
+  if (status.maintenance === undefined) return [passing('Needed', 'the operator has not read the timelines')];
+  // If a safekeeper is away when it should give up a timeline, its replica is deleted later, and with it WAL in remote
+  // storage.
+  const mayMigrate =
+    spec.storageController !== undefined &&
+    status.replacements?.some(({ copied, timelines }) => copied < timelines) === true;
+  return mayMigrate ? [passing('Needed', 'the storage controller may be moving timelines to another safekeeper')] : [];
+}
+
+function passing(reason: Blocker['reason'], message: string): Blocker {
+  return { reason, message, isPassing: true };
+}
