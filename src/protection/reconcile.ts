@@ -24,7 +24,7 @@ import type { Hold } from './disruptions/may-go.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
-import { RESYNC_MS, STEP_MS } from './wake-ups.ts';
+import { RESCUE_STEP_MS, RESYNC_MS, STEP_MS } from './wake-ups.ts';
 import { unregister } from './new-pods/registrar.ts';
 import { registeredClusters } from './webhook/registration.ts';
 
@@ -47,6 +47,8 @@ interface Entry {
   readonly closed: AbortController;
   /** Monotonic. When its last reconcile began. */
   reconciledAtMs: number;
+  /** How long after that a change may start the next one. */
+  stepMs: number;
   /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
   outcome?: Outcome & { readonly generation: number | undefined };
@@ -102,7 +104,7 @@ export class ProtectionReconciler {
   noteChange(key: ObjectKey): void {
     const { enqueue, clock } = this.options;
     const entry = this.entries.get(key);
-    if (entry !== undefined) enqueue.protection(key, entry.reconciledAtMs + STEP_MS - clock.monotonicMs());
+    if (entry !== undefined) enqueue.protection(key, entry.reconciledAtMs + entry.stepMs - clock.monotonicMs());
   }
 
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
@@ -123,6 +125,9 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
+    // In a large cluster the reconciles must leave most of the time to the rescues themselves.
+    const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
+    entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;
     entry.outcome = { ...found, generation: object.metadata.generation };
     if (!semanticEqual(before, entry.outcome)) {
@@ -147,7 +152,7 @@ export class ProtectionReconciler {
         requestReconcile: (delayMs = 0) => enqueue.protection(key, Math.min(Math.ceil(delayMs), RESYNC_MS)),
         noteChange: () => this.noteChange(key),
       });
-      entry = { uid, status, protection, closed, reconciledAtMs: -Infinity };
+      entry = { uid, status, protection, closed, reconciledAtMs: -Infinity, stepMs: STEP_MS };
       this.entries.set(key, entry);
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))

@@ -31,6 +31,8 @@ export type ScannedClusters = (key: ObjectKey) => ScannedCluster | undefined;
 /** All that protection needs of the cluster controller, beside the status. */
 export interface ScannedCluster {
   readonly isPaused: boolean;
+  /** Whether any timeline's rescue is under way. */
+  readonly isRescuing: () => boolean;
   /** Reuses the scan's list of pods while the cluster is healthy. No pod is removed without a fresh list. */
   readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];

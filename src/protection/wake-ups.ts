@@ -14,5 +14,7 @@ export interface WakeUps {
  * of timelines, claims, backoffs.
  */
 export const STEP_MS = 2_000;
+/** Takes the place of `STEP_MS` after a change during a rescue: commits wait, and each restart takes three reconciles. */
+export const RESCUE_STEP_MS = 250;
 /** The longest pause between two reconciles. Deadlines that are further away need no request. */
 export const RESYNC_MS = 30_000;

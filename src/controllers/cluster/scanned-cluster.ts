@@ -27,6 +27,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
   const { restarts } = cluster.podWatch;
   return {
     isPaused: cluster.paused !== undefined,
+    isRescuing: () => [...cluster.timelines.values()].some(({ verdict }) => verdict?.rescue !== undefined),
     podLister: (client, status) => cluster.podWatch.lister(client, status),
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])].map(({ problem }) => problem),
     maintenance: () => maintenanceOf(cluster, censusOf(cluster)),
