@@ -144,7 +144,8 @@ test('a pageserver that takes no WAL is reported until it does, but not one that
     expect(await world.within(240, isReported)).toBe(false);
     expect(await world.within(480, isReported)).toBe(true);
     expect([world.resources.saysSafe, world.resources.condition('Stalled')]).toEqual([false, 'True']);
-    await world.pass(300);
+    world.operator.start();
+    expect(await world.within(300, () => !isReported() || world.resources.saysSafe), 'after a restart').toBe(false);
     expect(it.entryOf(it.timelines[0]!)).toBeUndefined();
     pageserver.takesNoWal = false;
     await it.stopComputes();

@@ -111,10 +111,12 @@ export function noticesOf(
 
 export function findStuckPageserver({ pageservers }: ClusterRuntime): Alarm | undefined {
   const [first] = pageservers?.positions.stuck() ?? [];
-  return when(first, (timeline) => ({
-    message: `${REASONS.PageserverStuck} The first such timeline: ${formatTenantTimelineId(timeline)}.`,
+  if (first === undefined && pageservers?.positions.mayStillBeStuck !== true) return undefined;
+  const which = first === undefined ? '' : ` The first such timeline: ${formatTenantTimelineId(first)}.`;
+  return {
+    message: REASONS.PageserverStuck + which,
     advice: { text: "Read the pageserver's log, and do not restart it" },
-  }));
+  };
 }
 
 function when<Detail>(detail: Detail | undefined, alarm: (detail: Detail) => Alarm): Alarm | undefined {

@@ -7,6 +7,7 @@ import type { ResourceProblem } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { OpenHttp } from '../../http/renewable-client.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
@@ -207,9 +208,15 @@ export class ClusterReconciler {
     // addresses.
     connection.apply(spec, readiness.credentials);
     known?.update(spec);
+    const wasStuck = findCondition(object.status?.conditions, 'PageserverStuck')?.status === 'True';
     const cluster =
       known ??
-      new ClusterRuntime({ key, connection, timelines: await this.tableOf(object, signal) }, spec, this.options);
+      new ClusterRuntime(
+        { key, connection, timelines: await this.tableOf(object, signal) },
+        spec,
+        this.options,
+        wasStuck,
+      );
     cluster.noteCredentials(readiness.problem);
     return cluster;
   }

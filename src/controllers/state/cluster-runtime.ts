@@ -73,6 +73,7 @@ export class ClusterRuntime {
     { key, connection, timelines }: Pick<ClusterRuntime, 'key' | 'connection' | 'timelines'>,
     spec: ClusterSpec,
     options: ClusterRuntimeOptions,
+    wasPageserverStuck = false,
   ) {
     this.options = options;
     this.key = key;
@@ -98,7 +99,7 @@ export class ClusterRuntime {
     });
     this.handles = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());
     this.useController(spec);
-    this.usePageservers(spec);
+    this.usePageservers(spec, wasPageserverStuck);
   }
 
   get uid(): string | undefined {
@@ -275,7 +276,7 @@ export class ClusterRuntime {
     this.currentSpec = spec;
   }
 
-  private usePageservers({ pageservers: settings, storageController }: ClusterSpec): void {
+  private usePageservers({ pageservers: settings, storageController }: ClusterSpec, wasStuck = false): void {
     const { timelines, connection, options } = this;
     this.named?.[Symbol.dispose]();
     const tenants = () =>
@@ -286,13 +287,14 @@ export class ClusterRuntime {
     };
     const offeredLsn = (key: string) => {
       const record = timelines.get(key);
-      return quorumOf(record?.verdict) === 'True' ? record?.positions.baseline?.endLsn : undefined;
+      const isOffered = record?.verdict === undefined || quorumOf(record.verdict) === 'True';
+      return isOffered ? record?.positions.baseline?.endLsn : undefined;
     };
     const place = { connection, controllerUrl: storageController?.url, namespace: this.namespace };
     this.named =
       settings === undefined
         ? undefined
-        : new Pageservers({ ...options, ...place, settings, tenants, onMoved, offeredLsn });
+        : new Pageservers({ ...options, ...place, settings, tenants, onMoved, offeredLsn, wasStuck });
   }
 
   private useController({ storageController }: ClusterSpec): void {

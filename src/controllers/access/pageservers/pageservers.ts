@@ -11,7 +11,8 @@ import { Positions, type PositionsOptions } from './positions.ts';
 import { ShardDirectory } from './shard-directory.ts';
 import { Uploads } from './uploads.ts';
 
-export interface PageserversOptions extends Pick<PositionsOptions, 'tenants' | 'onMoved' | 'offeredLsn' | 'clock'> {
+export interface PageserversOptions
+  extends Pick<PositionsOptions, 'tenants' | 'onMoved' | 'offeredLsn' | 'wasStuck' | 'clock'> {
   readonly settings: PageserverSettings;
   readonly controllerUrl: string | undefined;
   readonly connection: Pick<ClusterConnection, 'pageservers' | 'storageController' | 'closed'>;

@@ -16,6 +16,8 @@ export interface PositionsOptions {
   readonly onMoved: (key: string, position: Ingested) => void;
   /** The end of the commits that intact replicas offer the pageserver. */
   readonly offeredLsn?: (key: string) => Lsn | undefined;
+  /** Whether the last operator has reported a pageserver that takes no WAL. */
+  readonly wasStuck?: boolean;
   /** Called when a tenant was read for the first time. */
   readonly onFound: (tenant: TenantId) => void;
   readonly clock: Clock;
@@ -81,6 +83,7 @@ export class Positions {
   /** Tenants that no pageserver has, and since when. */
   private readonly missing = new Map<TenantId, number>();
   private lookedAtMs = Number.NEGATIVE_INFINITY;
+  private hasSwept = false;
 
   constructor(options: PositionsOptions) {
     this.options = options;
@@ -92,6 +95,11 @@ export class Positions {
     if (first === undefined) return this.options.directory.lastingProblem;
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
+  }
+
+  /** The last operator's report holds until every tenant was read. A timeline that is behind at that read counts as stuck at once. */
+  get mayStillBeStuck(): boolean {
+    return this.options.wasStuck === true && !this.hasSwept;
   }
 
   /** The timelines of which a pageserver that responds takes no WAL. */
@@ -197,6 +205,7 @@ export class Positions {
       await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
       owedMs = 0;
     }
+    this.hasSwept = true;
     // A pageserver that starts lists its tenants before it serves them.
     const isAnyUnread = [...this.tenants].some(([id, { problem }]) => problem !== undefined && !this.missing.has(id));
     // The alarm has to end soon after its cause.
@@ -294,7 +303,7 @@ export class Positions {
       const unmoved = ifUnmoved(last, position);
       // One shard can stand still while the others go on.
       const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.lowestLsn + BEHIND_BYTES;
-      const { behindSinceMs = readAtMs } =
+      const { behindSinceMs = this.mayStillBeStuck ? readAtMs - STUCK_MS : readAtMs } =
         typeof last === 'object' && last.lowestLsn === position.lowestLsn ? last : {};
       const { movedAtMs = readAtMs } = unmoved ?? {};
       timelines.set(timelineId, {
