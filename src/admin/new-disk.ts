@@ -13,9 +13,9 @@ import {
   readDisk,
   readSurroundings,
 } from '../protection/nodes/facts.ts';
-import { type DiskStep, notSilent, planNewDisk, whyIndispensable } from '../protection/nodes/new-disk-plan.ts';
+import { type DiskStep, planNewDisk, whyIndispensable } from '../protection/nodes/new-disk-plan.ts';
 import { isWrite, takeStep } from '../protection/nodes/new-disk-steps.ts';
-import { homeOf, placeSuccessor } from '../protection/nodes/placement.ts';
+import { homeOf } from '../protection/nodes/placement.ts';
 import { whyCommandDoubts } from '../protection/nodes/successor-problem.ts';
 import { isUp, nodeOfVolume } from '../protection/pods/nodes.ts';
 import { readView } from '../protection/pods/read-view.ts';
@@ -90,22 +90,26 @@ async function decide(
     const acceptsLoss = (flags.acceptLoss === true || isOffered) && whyIndispensable(facts.view, id) !== undefined;
     const step = planNewDisk({ ...facts, acceptsLoss: acceptsLoss || undefined });
     if (step.kind === 'Decide') return { facts, disk: step.disk };
-    const why = step.kind === 'Refuse' ? step.why : step.kind;
-    if (why !== notSilent(id)) throw refused(why + alternativeTo(session, facts, why));
+    if (step.kind !== 'Refuse') throw refused(step.kind);
+    const { why, reason } = step;
+    if (reason !== 'NotSilent') throw refused(why + alternativeTo(session, facts, step));
     await requireOperator(session);
     if (clock.monotonicMs() >= endMs) throw refused(`${why}. If it is older than this command, upgrade it`);
   }
 }
 
 /** What overrules the refusal, if anything does. */
-function alternativeTo({ namespace, connectionArguments }: Session, facts: DiskFacts, why: string): string {
-  const { view, id, claim, outage } = facts;
+function alternativeTo(
+  { namespace, connectionArguments }: Session,
+  facts: DiskFacts,
+  { reason }: Extract<DiskStep, { kind: 'Refuse' }>,
+): string {
+  const { view, id, outage } = facts;
   const quoted = (action: Action) => `\`${commandOf(action, { namespace, cluster: view.name, connectionArguments })}\``;
-  if (outage?.remedy === 'GiveUpDisk' && why === whyIndispensable(view, id))
+  if (outage?.remedy === 'GiveUpDisk' && reason === 'Indispensable')
     return `. If it never returns, give up what only it has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
-  const placement = claim === undefined ? undefined : placeSuccessor(facts, claim);
-  if (placement?.ok !== false || placement.error.why !== why || placement.error.finding === undefined) return '';
-  const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), placement.error.finding];
+  if (reason !== 'MajorityOnOneNode' && reason !== 'MajorityInOneZone') return '';
+  const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
   return `, or accept that with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
 }
 

@@ -92,6 +92,10 @@ test.each<[string, Partial<Evidence>]>([
   ['NetworkPolicyMissing', { networkPolicies: [policy({ ingress: [{ ports: [{ port: 5454 }] }] })] }],
   ['NetworkPolicyMissing', { networkPolicies: [policy({ policyTypes: ['Egress'] })] }],
   ['', { networkPolicies: [policy({ ingress: [{ from: [{ podSelector: {} }] }] })] }],
+  ...[
+    { ingress: [{ from: [{ namespaceSelector: { matchLabels: { team: 'monitoring' } } }] }] },
+    { policyTypes: ['Egress'], egress: [{ to: [{ ipBlock: { cidr: '0.0.0.0/0', except: ['192.0.2.0/24'] } }] }] },
+  ].map((spec): [string, Partial<Evidence>] => ['Undetermined', { networkPolicies: [policy(spec)] }]),
   ['NoPods', { pods: [] }],
   ['NoRestore', { surveys: surveys({ lacksGenerations: true }) }],
   ['TooMuchWal', { surveys: surveys({ longest: { segments: 900 } }) }],

@@ -1,6 +1,6 @@
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { describe, expect, test } from 'vitest';
-import { describeOutages } from '../../src/api/outage-messages.ts';
+import { withOutages } from '../../src/api/outage-messages.ts';
 import { type NewDisk, type Outage, parseNewDisk } from '../../src/api/outages.ts';
 import type { Evidence } from '../../src/protection/findings/evidence.ts';
 import type { DiskFacts } from '../../src/protection/nodes/facts.ts';
@@ -120,7 +120,7 @@ function decision(changes?: Changes): NewDisk {
 }
 
 const PERSON = { operator: undefined };
-const refusal = (why: string) => ({ kind: 'Refuse', why: expect.stringContaining(why) });
+const refusal = (why: string) => expect.objectContaining({ kind: 'Refuse', why: expect.stringContaining(why) });
 const accepting = (reason: string) => ({ protection: { injectRestore: true, acceptedFindings: [reason] } });
 
 describe('the decision', () => {
@@ -238,7 +238,7 @@ describe('the decision', () => {
 
   test('only a person may accept a majority on one node', () => {
     const crowded = { nodes: nodesWith().slice(0, 3), spec: accepting('MajorityOnOneNode') };
-    expect(planNewDisk(factsWith(crowded))).toEqual(refusal('Add a node'));
+    expect(planNewDisk(factsWith(crowded))).toMatchObject({ kind: 'Refuse', reason: 'MajorityOnOneNode' });
     expect(decision({ ...crowded, ...PERSON }).avoidNodes).toEqual([]);
   });
 
@@ -326,20 +326,19 @@ describe('the steps', () => {
   });
 });
 
-test.each<[Partial<Outage>, string | undefined, string]>([
-  [{}, 'Repair', 'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z.'],
-  [{ state: 'Cordoned', silentSince: undefined }, 'Repair', 'Uncordon the node'],
-  [{ silentSince: undefined }, undefined, 'Bring the node back'],
-  [{ signOfLife: 'it responds' }, undefined, 'Reconnect that node, or switch it off'],
-  [{ newDiskAt: NOW }, undefined, `beginning at ${NOW}`],
-  [{ newDiskAt: NOW, heldBy: 'the cluster is paused' }, undefined, 'not replaced: the cluster is paused'],
-  [{ remedy: 'GiveUpDisk' }, 'GiveUpDisk', 'the newest commits may be lost'],
-  [{ state: 'Cordoned', remedy: 'BringBack' }, 'Uncordon', 'Uncordon the node'],
-])('the status of an outage with %j suggests %s', (changes, kind, text) => {
-  const protection = { ...NOTHING_YET, identities: [...viewOf().identities], outages: [{ ...OUTAGE, ...changes }] };
-  expect(describeOutages(protection).map((each) => [each.action?.kind, each.text])).toEqual([
-    [kind, expect.stringContaining(text)],
-  ]);
+const told = (...outages: Outage[]) => withOutages('At risk.', { namespace: 'neon' }, { ...NOTHING_YET, outages })!;
+
+test.each<[Partial<Outage>, RegExp]>([
+  [{}, /Recommended: Node node-3 .* Bring the node back.* Alternative, .* price: .*repair 3 --new-disk -n neon`\.$/],
+  [{ state: 'Cordoned', silentSince: undefined }, /Recommended: .*uncordon node-3.* Alternative, .*--new-disk/],
+  [{ silentSince: undefined }, /Bring the node back, which loses nothing\.$/],
+  [{ signOfLife: 'it responds' }, /Reconnect that node, or switch it off\.$/],
+  [{ newDiskAt: NOW }, /beginning at 2030-01-01T12:11:00Z\.$/],
+  [{ newDiskAt: NOW, heldBy: 'the cluster is paused' }, /has to wait: the cluster is paused\.$/],
+  [{ remedy: 'GiveUpDisk' }, /Bring the node back.* Its price: the newest commits may be lost.*--accept-loss/],
+  [{ state: 'Cordoned', remedy: 'BringBack' }, /Uncordon the node: `kubectl uncordon node-3`\.$/],
+])('the status of an outage with %j', (changes, text) => {
+  expect(told({ ...OUTAGE, ...changes })).toMatch(text);
 });
 
 test('nodes in the same state share one message', () => {
@@ -350,16 +349,13 @@ test('nodes in the same state share one message', () => {
     since: `2030-01-01T12:00:0${id}Z`,
     signOfLife: `it responds at http://192.0.2.${id}`,
   });
-  const texts = describeOutages({
-    ...NOTHING_YET,
-    outages: [deleted(1), deleted(2), { ...OUTAGE, remedy: 'BringBack' }],
-  }).map(({ text }) => text);
-  expect(texts).toEqual([
-    'Nodes node-1 and node-2 of safekeepers 1 and 2 are gone from Kubernetes, which was noticed at 2030-01-01T12:00:02Z. The safekeepers still run there. Reconnect the nodes',
-    'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z. Bring the node back',
-  ]);
+  expect(told(deleted(1), deleted(2), { ...OUTAGE, remedy: 'BringBack' })).toBe(
+    'At risk. Recommended: Nodes node-1 and node-2 of safekeepers 1 and 2 are gone from Kubernetes, which was noticed at 2030-01-01T12:00:02Z. The safekeepers still run there. Reconnect the nodes. ' +
+      'Afterwards: Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z. Bring the node back, which loses nothing.',
+  );
 });
 
+const JUST_NOW = '2030-01-01T12:10:01Z';
 const NETWORK_VOLUME = { ...VOLUME, spec: { csi: { driver: 'disks.example.com', volumeHandle: '1' } } };
 const SECOND = { ...OUTAGE, safekeeper: 2, node: 'node-2' };
 const KEPT = { deletionTimestamp: DIED, deletionGracePeriodSeconds: 0, finalizers: ['example.com/backup'] };
@@ -375,6 +371,14 @@ test.each<[string, Changes, Outage | undefined, string]>([
     'RemoveFinalizer',
   ],
   ['its volume can move', { volume: NETWORK_VOLUME }, undefined, 'TaintOutOfService'],
+  [
+    'its volume is on NFS',
+    { volume: { ...VOLUME, spec: { nfs: { server: 'a', path: '/' } } } },
+    undefined,
+    'TaintOutOfService',
+  ],
+  ['its node may be rebooting', { outage: { ...OUTAGE, since: JUST_NOW } }, undefined, 'BringBack'],
+  ['another node may be rebooting', BOTH, { ...SECOND, since: JUST_NOW }, 'BringBack'],
   ['Nodes may not be read', { outage: { ...OUTAGE, state: 'Unknown' } }, undefined, 'BringBack'],
   ['another safekeeper restarts', BOTH, undefined, 'BringBack'],
   ['another node is dead', BOTH, SECOND, 'GiveUpDisk'],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { REBOOT_MS } from '../../src/domain/next-steps/outage-steps.ts';
 import { repair } from '../../src/admin/repair.ts';
 import { interactiveRuntime } from '../../src/cli/options/kube-options.ts';
 import { fixedAccess } from '../../src/kube/access/kube-access.ts';
@@ -273,6 +274,11 @@ test.each([
       if (state === 'Deleted') nodes.deleteObject(`node-${id}`);
     }
     await world.pass(2 * DELAY_S);
+    if (state === 'NotReady') {
+      // The nodes may only be rebooting.
+      expect(world.resources.status.message).not.toContain('--new-disk');
+      await world.pass(REBOOT_MS / 1_000);
+    }
     await expect(orderNewDisk(world, undefined, ids[0])).rejects.toThrow(/no majority.*--accept-loss/);
     expect(nodes.writes).toEqual([]);
     for (const id of ids) expect(await followStatus(world)).toBe(`repair ${id} --new-disk --accept-loss`);

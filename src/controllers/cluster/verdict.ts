@@ -12,7 +12,9 @@ import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { adviseCredentials, adviseIds } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
-import { MAKE_OBJECTS, type Steps } from '../../domain/advice.ts';
+import type { Steps } from '../../domain/advice.ts';
+import { type Cause, listSteps, nextSteps } from '../../domain/next-steps/cluster-steps.ts';
+import { KEEP_COPIES } from '../../domain/next-steps/lost-quorum.ts';
 import { findForgottenSeals } from './forgotten-seals.ts';
 import { findStuckPageserver } from './notices.ts';
 
@@ -37,7 +39,9 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
   if (undecidedCount > 0) {
     const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum.`;
-    return { ...verdict, message, advice: adviseRescue(cluster, census) };
+    const causes: Cause[] = [{ kind: 'DisksLost', isRescuable: census.isAnyRescuable }];
+    if (cluster.spec.inventory.timelines === 'None') causes.push({ kind: 'NoObjects' });
+    return { ...verdict, message, advice: listSteps(nextSteps(causes)) };
   }
   const message = `${some(rescuingCount, 'is', 'are')} being rescued.`;
   const advice: Steps = [
@@ -53,26 +57,6 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
         message: `At risk: ${message}`,
         advice: KEEP_COPIES,
       };
-}
-
-const KEEP_COPIES = {
-  text: 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits',
-};
-
-function adviseRescue({ spec }: ClusterRuntime, { isAnyRescuable }: Census): Steps {
-  const either = 'Bring the lost disks back, or';
-  const first =
-    spec.inventory.timelines === 'None'
-      ? [{ text: `${either} give the timelines objects with`, action: MAKE_OBJECTS, rest: '' }]
-      : [];
-  const lead = first.length === 0 ? either : 'Then';
-  return [
-    KEEP_COPIES,
-    ...first,
-    isAnyRescuable
-      ? { text: `${lead} run`, action: { kind: 'Rescue' }, rest: '' }
-      : { text: `${lead} see what a rescue needs`, action: { kind: 'ShowRescue' } },
-  ];
 }
 
 function unlessMissing(verdict: ClusterVerdict, protection: ProtectionStatus | undefined): ClusterVerdict {

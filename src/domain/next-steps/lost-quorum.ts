@@ -22,7 +22,10 @@ export const RESCUE_TERMS = {
  * Advises the rescue if the command would begin it as it is planned, and otherwise the command that shows what the plan
  * needs.
  */
-export function offerRescue(isRescuable: boolean, action: Action = { kind: 'Rescue' }): Advice {
+export function offerRescue(
+  isRescuable: boolean,
+  action: Action = { kind: 'Rescue' },
+): Advice & { readonly action: Action } {
   return isRescuable
     ? { text: 'Go on from what is left, after reading and confirming the plan', action }
     : { text: 'See what a rescue needs to go on from what is left', action: { kind: 'ShowRescue' } };

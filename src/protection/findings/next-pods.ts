@@ -257,9 +257,14 @@ function checkNetwork(evidence: Evidence): Finding[] {
   const [forOperator] = isUnread
     ? blockingOperator(networkPolicies, operatorIn(operator?.namespace ?? ''), pods, port)
     : [];
-  const [forPeers] = blockingPeers(networkPolicies, namespace, pods, port);
+  const [forPeers] = blockingPeers(networkPolicies, namespace, pods, port, 'Allowed');
   const blocking = forOperator ?? forPeers;
-  if (blocking === undefined) return [];
+  if (blocking === undefined) {
+    const [doubtful] = blockingPeers(networkPolicies, namespace, pods, port);
+    if (doubtful === undefined) return [];
+    const message = `Cannot determine whether NetworkPolicy ${doubtful.metadata.name} lets the restore container reach its peers (port ${port}): only a rule for IP addresses or for labels of namespaces could allow that.`;
+    return [finding('Undetermined', message, APPLY_MANIFESTS)];
+  }
   const who = forOperator === undefined ? 'the restore container from its peers' : 'the operator from the safekeepers';
   return [
     finding(

@@ -33,7 +33,7 @@ import {
   type Surroundings,
 } from './facts.ts';
 import { PodKeeper } from './keep-pods.ts';
-import { type DiskStep, type DiskWrite, dueAtMs, hasOldVolume, notSilent, planNewDisk } from './new-disk-plan.ts';
+import { type DiskStep, type DiskWrite, dueAtMs, hasOldVolume, planNewDisk } from './new-disk-plan.ts';
 import { isWrite, takeStep } from './new-disk-steps.ts';
 import { Outages, type OutagesOptions } from './outages.ts';
 import { type OutageFacts, withRemedies } from './remedies.ts';
@@ -329,11 +329,11 @@ function over(disk: NewDisk | undefined): NewDisk | undefined {
 
 function withOutlook(outage: Outage, { facts, step }: Advance): Outage {
   const dueMs = dueAtMs(facts);
-  const why = step.kind === 'Refuse' || step.kind === 'Hold' ? step.why : undefined;
+  const why = (step.kind === 'Refuse' || step.kind === 'Hold') && step.reason !== 'NotSilent' ? step.why : undefined;
   return {
     ...outage,
     newDiskAt: facts.decided?.decidedAt ?? (Number.isNaN(dueMs) ? undefined : formatTimestamp(dueMs)),
-    heldBy: why === undefined || why === notSilent(outage.safekeeper) ? undefined : cut(why),
+    heldBy: why === undefined ? undefined : cut(why),
   };
 }
 

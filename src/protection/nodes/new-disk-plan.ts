@@ -15,14 +15,20 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 // "A node that is gone" in docs/internals/starts.md. Each step follows from the stored decision and the current
 // objects, so anybody can continue after a crash.
 
+/** `reason` is set where callers treat the objection specially. */
+interface Objection {
+  readonly why: string;
+  readonly reason?: 'NotSilent' | 'Indispensable' | 'MajorityOnOneNode' | 'MajorityInOneZone' | undefined;
+}
+
 export type DiskStep =
   /** Nothing has been deleted, and nothing may be. A stored decision is void. */
-  | { readonly kind: 'Refuse'; readonly why: string }
+  | ({ readonly kind: 'Refuse' } & Objection)
   | { readonly kind: 'Delay' }
   | { readonly kind: 'Decide'; readonly disk: NewDisk }
   | DiskWrite
   /** The claim is already being deleted, which cannot be undone, but the pod has to stay for now. */
-  | { readonly kind: 'Hold'; readonly why: string }
+  | ({ readonly kind: 'Hold' } & Objection)
   | { readonly kind: 'Await'; readonly what: 'Release' | 'Successor' }
   | { readonly kind: 'Done' };
 
@@ -58,8 +64,8 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   // If the safekeeper is back but its claim is already being deleted, it would lose its disk at any later restart.
   // Better evict it now, when the budget allows it.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
-  const why = alive ?? whyNeeded(facts) ?? (isIntact ? whyNotNow(facts, claim) : undefined);
-  if (why !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', why };
+  const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
+  if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
   // Delete an unsuitable pod that has no node yet. It does not hold the old claim, and would start on the new one as it
@@ -76,10 +82,14 @@ function decide(facts: DiskFacts): DiskStep {
   const [pod] = podsOf(view, id);
   if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
   if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
-  const why = whyNotOurs(facts, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotYet(facts) ?? whyNotAlone(facts);
-  if (why !== undefined) return refuse(why);
+  const objection =
+    objectionOf(whyNotOurs(facts, claim)) ??
+    whyAlive(facts) ??
+    whyNeeded(facts) ??
+    objectionOf(whyNotYet(facts) ?? whyNotAlone(facts));
+  if (objection !== undefined) return { kind: 'Refuse', ...objection };
   const placement = placeSuccessor(facts, claim);
-  if (!placement.ok) return refuse(placement.error.why);
+  if (!placement.ok) return { kind: 'Refuse', why: placement.error.why, reason: placement.error.finding };
   const emptyClaim = JSON.stringify(emptyLike(claim));
   if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX)
     return refuse(`claim ${claim.metadata.name} is too large to store in the status`);
@@ -112,8 +122,8 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   // The old pod may still be there, if somebody has removed the claim's finalizer.
   const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
   const pod = old ?? unfitPod(facts, decided);
-  const why = old === undefined ? facts.successorProblem : (whyAlive(facts) ?? whyNeeded(facts));
-  if (pod !== undefined) return why === undefined ? deletePod(facts, pod) : { kind: 'Hold', why };
+  const objection = old === undefined ? objectionOf(facts.successorProblem) : (whyAlive(facts) ?? whyNeeded(facts));
+  if (pod !== undefined) return objection === undefined ? deletePod(facts, pod) : { kind: 'Hold', ...objection };
   if (facts.claim === undefined) return { kind: 'CreateClaim', disk: decided };
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
 }
@@ -146,15 +156,17 @@ function whyNotYet(facts: DiskFacts): string | undefined {
 }
 
 /** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */
-function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): string | undefined {
+function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): Objection | undefined {
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
   // The first two checks also apply while the safekeeper has no pod.
   return (
-    (purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined) ??
-    successorProblem ??
-    (blocker?.advice?.action?.kind === 'SetCluster' ? `${blocker.message}. ${blocker.advice.text}` : blocker?.message)
+    objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
+    objectionOf(successorProblem) ??
+    objectionOf(
+      blocker?.advice?.action?.kind === 'SetCluster' ? `${blocker.message}. ${blocker.advice.text}` : blocker?.message,
+    )
   );
 }
 
@@ -173,25 +185,27 @@ function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefin
  * Why the old process may still run. Only a kubelet can confirm that it has ended; a Node's state or deletion is only a
  * sign.
  */
-function whyAlive(facts: DiskFacts): string | undefined {
+function whyAlive(facts: DiskFacts): Objection | undefined {
   const { view, id, outage } = facts;
   const pods = podsOf(view, id);
   if (outage?.signOfLife !== undefined)
-    return `safekeeper ${id} still runs on node ${outage.node ?? '(unknown)'}: ${outage.signOfLife}`;
+    return { why: `safekeeper ${id} still runs on node ${outage.node ?? '(unknown)'}: ${outage.signOfLife}` };
   const responds = view.status.safekeepers?.some((each) => each.id === id && each.reachable) === true;
   if (responds || (isHomeUp(facts) && pods.some((pod) => isReady(pod) || entryOf(view, pod)?.reachable === true)))
-    return `safekeeper ${id} runs, so its disk is there`;
+    return { why: `safekeeper ${id} runs, so its disk is there` };
   const hasKubelet =
     isHomeUp(facts) && (outage === undefined || outage.state === 'Cordoned' || outage.backSince !== undefined);
-  return hasKubelet || outage?.silentSince !== undefined ? undefined : notSilent(id);
+  return hasKubelet || outage?.silentSince !== undefined
+    ? undefined
+    : { why: `the operator has not found safekeeper ${id} silent yet`, reason: 'NotSilent' };
 }
 
 function isHomeUp(facts: DiskFacts): boolean {
   return isUp(facts.nodes.find(({ metadata }) => metadata.name === homeOf(facts)));
 }
 
-export function notSilent(id: number): string {
-  return `the operator has not found safekeeper ${id} silent yet`;
+function objectionOf(why: string | undefined, reason?: Objection['reason']): Objection | undefined {
+  return why === undefined ? undefined : { why, reason };
 }
 
 /** The conditions of a decision that must still hold until the claim is deleted. */

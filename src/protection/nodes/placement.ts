@@ -16,7 +16,7 @@ export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
 export interface NoPlace {
   readonly why: string;
   /** The finding that a person may accept in order to go on anyway. */
-  readonly finding?: string;
+  readonly finding?: 'MajorityOnOneNode' | 'MajorityInOneZone';
 }
 
 const NO_PROVISIONER = 'kubernetes.io/no-provisioner';

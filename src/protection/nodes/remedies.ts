@@ -1,5 +1,6 @@
 import { cut } from '../../api/bounds.ts';
 import type { Outage } from '../../api/outages.ts';
+import { mayReboot, REBOOT_MS } from '../../domain/next-steps/outage-steps.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
 import { whyOutOfOrder } from '../disruptions/stranding.ts';
@@ -26,6 +27,13 @@ export interface OutageFacts {
 
 type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
+/** What all outages together allow. */
+interface Others {
+  readonly mayGiveUp: boolean;
+  /** Safekeepers whose nodes may come back by themselves. */
+  readonly rebooting: readonly number[];
+}
+
 /** Time for a pod to be scheduled, and for a compute to find a safekeeper that is back. */
 const SETTLING_MS = 60_000;
 
@@ -35,7 +43,8 @@ const SETTLING_MS = 60_000;
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
-  const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, mayGiveUp) }));
+  const rebooting = all.flatMap(({ outage }) => (mayReboot(outage, view.nowMs) ? outage.safekeeper : []));
+  const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
   // Choose a pod that would be created again: an `OrderedReady` StatefulSet does not do that while an earlier pod is
@@ -46,7 +55,7 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   return outages.map((each) => (offered.includes(each) && each !== first ? { ...each, remedy: 'BringBack' } : each));
 }
 
-function judge(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict {
+function judge(view: Evidence, facts: OutageFacts, others: Others): Verdict {
   const { outage } = facts;
   const { safekeeper, state, backSince, newDiskAt, heldBy } = outage;
   const [pod] = podsOf(view, safekeeper);
@@ -60,13 +69,19 @@ function judge(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict 
   if (backSince !== undefined && (pod === undefined || !isLasting(view, outage)))
     return { remedy: 'Wait', heldBy: undefined, newDiskAt: undefined };
   if (state !== 'Cordoned' && !isLasting(view, outage)) return { remedy: 'BringBack' };
-  return canMove(facts) ? { remedy: 'TaintOutOfService' } : judgeCommand(view, facts, mayGiveUp);
+  return canMove(facts) ? { remedy: 'TaintOutOfService' } : judgeCommand(view, facts, others);
 }
 
-function judgeCommand(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict {
+function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting }: Others): Verdict {
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
+  // Any disk that returns may end a loss.
+  const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
+  if (awaited !== undefined) {
+    const heldBy = `the node of safekeeper ${awaited} may only be rebooting, and gets ${REBOOT_MS / 60_000} minutes for that`;
+    return { remedy: 'BringBack', heldBy: facts.outage.heldBy ?? heldBy };
+  }
   const isPlaceUnchecked = facts.surroundings === undefined || facts.disk === undefined || undefined;
   return need === undefined
     ? { remedy: 'NewDisk', isPlaceUnchecked }
@@ -180,7 +195,8 @@ function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage)
  * as out of service.
  */
 function canMove({ outage, disk, surroundings }: OutageFacts): boolean {
-  const isRemote =
-    disk?.volume?.spec?.csi !== undefined && nodeOfVolume(disk.volume, surroundings?.nodes ?? []) === undefined;
+  const spec = disk?.volume?.spec;
+  const isLocal = spec === undefined || spec.local !== undefined || spec.hostPath !== undefined;
+  const isRemote = !isLocal && nodeOfVolume(disk?.volume, surroundings?.nodes ?? []) === undefined;
   return isRemote && outage.state === 'NotReady' && outage.backSince === undefined;
 }

@@ -66,16 +66,17 @@ export function blockingPolicies(
   return isAllowed ? [] : isolating;
 }
 
-/** What keeps the pods from reaching each other. */
+/** What may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, only what certainly does. */
 export function blockingPeers(
   policies: readonly NetworkPolicy[],
   namespace: string,
   pods: readonly Pod[],
   port: number,
+  inDoubt: Party['inDoubt'] = 'Refused',
 ) {
   const blocking = pods.flatMap((pod) =>
     pods.flatMap((peer) => {
-      const party = { namespace, labels: peer.metadata.labels ?? {}, inDoubt: 'Allowed' } as const;
+      const party = { namespace, labels: peer.metadata.labels ?? {}, inDoubt };
       const directions = peer === pod ? [] : (['Ingress', 'Egress'] as const);
       return directions.flatMap((direction) => blockingPolicies(policies, direction, pod, party, port));
     }),

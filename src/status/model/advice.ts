@@ -2,6 +2,7 @@ import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
 import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { offerRescue } from '../../domain/next-steps/lost-quorum.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
@@ -37,13 +38,10 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
 }
 
 function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
-  if (!isRescuable(timeline)) return obstacleToRescue(timeline, context);
-  return [
-    {
-      text: 'This command asks for confirmation, and then rescues the timeline:',
-      command: commandFor(timeline, { kind: 'RescueTimeline' }, context),
-    },
-  ];
+  const obstacles = isRescuable(timeline) ? [] : obstacleToRescue(timeline, context);
+  if (obstacles.length > 0) return obstacles;
+  const { text, action } = offerRescue(isRescuable(timeline), { kind: 'RescueTimeline' });
+  return [{ text: `${text}:`, command: commandFor(timeline, action, context) }];
 }
 
 /** Whether `rescue` would begin the timeline's plan. */

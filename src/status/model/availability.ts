@@ -19,13 +19,12 @@ export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
   const away = unreachableIds(cluster);
   const cause = away.length === 0 ? '' : `The operator cannot reach ${nameSafekeepers(away)}.`;
   const isQuorumLost = severityOf(cluster) === 'QuorumLost' || groups.some(({ severity }) => severity === 'QuorumLost');
-  const loss = isQuorumLost ? 'Where the quorum is lost, acknowledged commits may be missing.' : '';
   if (stopped > 0) {
     const who = `${formatCount(stopped)} of ${countOf(total, 'timeline')} ${stopped === 1 ? 'has' : 'have'} no majority.`;
-    return answer('red', stopped < total ? 'Not all' : 'Probably not', who, cause, loss);
+    return answer('red', stopped < total ? 'Not all' : 'Probably not', who, cause);
   }
-  if (isUnavailable(cluster)) return answer('red', 'Probably not', cause, loss);
-  if (isQuorumLost) return answer('red', 'In doubt', loss, cause);
+  if (isUnavailable(cluster)) return answer('red', 'Probably not', cause);
+  if (isQuorumLost) return answer('red', 'In doubt', 'Timelines have lost their quorum.', cause);
   if (timelines === undefined) return answer('dim', 'Unknown', 'The timelines have not been read.');
   const available = findCondition(conditions, 'Available');
   const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));

@@ -2,6 +2,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { countOf, formatCount } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Style } from '../../terminal/line.ts';
 import { ageOf, formatBytes } from '../../terminal/quantities.ts';
 import { asKnown } from './operator-notice.ts';
@@ -22,10 +23,12 @@ import { answerCommits, answerMaintenance } from './availability.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
 import { answersWithoutOperator } from './without-operator.ts';
 import { answerPageservers, answerProtection } from './safeguards.ts';
+import { answerLoss } from './loss.ts';
 import { answerTodo } from './todo.ts';
 import { answerWork } from './work.ts';
 
-export const QUESTIONS = ['commits', 'maintenance', 'protection', 'pageservers', 'work', 'todo'] as const;
+/** The first four concern this incident, and the others the next one. */
+export const QUESTIONS = ['commits', 'loss', 'work', 'todo', 'maintenance', 'protection', 'pageservers'] as const;
 export type Question = (typeof QUESTIONS)[number];
 
 /** Everything that is said about a cluster. The terminal and the page only lay it out. */
@@ -76,7 +79,7 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
     key,
     severity: severityOf(cluster),
     isStale,
-    message,
+    message: withoutOutages(message, cluster),
     answers:
       isStale || cluster.status === undefined ? answersWithoutOperator(cluster, context) : answersOf(facts, context),
     safekeepers: safekeepers.map((entry) => viewSafekeeper(entry, context.nowMs)),
@@ -87,9 +90,16 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
   };
 }
 
+/** The status's message is that of Ready, followed by the steps for nodes that are down. The answers have those. */
+function withoutOutages(message: string, { status }: SafekeeperCluster): string {
+  const ready = findCondition(status?.conditions, 'Ready')?.message ?? '';
+  return status?.protection?.outages !== undefined && ready !== '' && message.startsWith(ready) ? ready : message;
+}
+
 function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answers'] {
   return {
     commits: answerCommits(facts),
+    loss: answerLoss(facts),
     maintenance: answerMaintenance(facts),
     protection: answerProtection(facts.cluster, context),
     pageservers: answerPageservers(facts.cluster),

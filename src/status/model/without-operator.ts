@@ -13,11 +13,12 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
     ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
     : 'Commits do not depend on the operator.';
   const look = {
-    text: 'Look at its pods and their log.',
+    text: 'Find out why its pods do not run. If it has none, install it again.',
     command: commandFor(cluster, { kind: 'ListOperators' }, context),
   };
   return {
     commits: answer('dim', 'Unknown', commits),
+    loss: answer('dim', 'Unknown'),
     maintenance: answer('dim', 'Unknown'),
     protection: answer('dim', 'Unknown'),
     pageservers: answer('dim', 'Unknown'),

@@ -1,7 +1,9 @@
 import type { Healing } from '../../api/cluster-status.ts';
+import { nodeOutagesOf } from '../../api/outage-messages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { countOf, formatCount } from '../../base/text.ts';
 import { durationMsOf } from '../../base/units.ts';
+import { outlookOf } from '../../domain/next-steps/outage-steps.ts';
 import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
@@ -28,8 +30,16 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
   Observing: 'the first check',
 } satisfies Record<WaitReason | 'Observing' | 'Repairing' | 'Restarting' | 'ReplicaDetached', string>;
 
-/** What is being done, and until when? */
+/** What happens by itself, and when? */
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
+  const work = answerRecoveries(facts, context);
+  const outlooks = nodeOutagesOf(facts.cluster.status?.protection).flatMap((outage) => outlookOf(outage) ?? []);
+  if (outlooks.length === 0) return work;
+  const lead = work.style === 'dim' ? answer('yellow', 'Waiting') : work;
+  return { ...lead, notes: [...outlooks.map((text) => ({ text: `${text}.` })), ...work.notes] };
+}
+
+function answerRecoveries(facts: ClusterFacts, context: ViewContext): Answer {
   const { conditions, replacements = [] } = facts.cluster.status ?? {};
   const moves = replacements.map(
     (each) => `Safekeeper ${each.safekeeper} is replaced by ${each.by}: ${describeReplacement(each)}.`,

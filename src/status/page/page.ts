@@ -15,6 +15,7 @@ const CLUSTERS_MAX = 5;
 
 const HEADINGS: Readonly<Record<Question, string>> = {
   commits: 'Can the databases commit?',
+  loss: 'Are commits lost?',
   maintenance: 'May a safekeeper be stopped?',
   protection: 'Is the cluster protected?',
   pageservers: 'Pageservers',
@@ -23,7 +24,7 @@ const HEADINGS: Readonly<Record<Question, string>> = {
 };
 
 /** They concern the next incident, so they stand below the answers about this one. */
-const SAFEGUARDS: readonly Question[] = ['protection', 'pageservers'];
+const SAFEGUARDS: readonly Question[] = ['maintenance', 'protection', 'pageservers'];
 
 /** The first page: for the worst clusters, or the `chosen` one, the answers and the grid. */
 export function statusPage(

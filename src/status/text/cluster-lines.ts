@@ -13,6 +13,7 @@ const ADDRESS_WIDTH_MIN = 12;
 
 const LABELS: Readonly<Record<Question, string>> = {
   commits: 'Can commit:',
+  loss: 'Commits lost:',
   maintenance: 'May stop one:',
   protection: 'Protected:',
   pageservers: 'Pageservers:',
@@ -38,11 +39,11 @@ export function clusterForms(view: ClusterView, context: ViewContext): Line[][] 
 
 function answerLines(label: string, { style, verdict, notes }: Answer, context: ViewContext): Line[] {
   const lead = INDENT + padEnd(label, LABEL_WIDTH);
-  const hasCommands = notes.some(({ command }) => command !== undefined);
-  const sentences = [`${verdict}.`, ...(hasCommands ? [] : notes.map(({ text }) => text))];
+  const isList = notes.some(({ command }) => command !== undefined) || (label === LABELS.todo && notes.length > 1);
+  const sentences = [`${verdict}.`, ...(isList ? [] : notes.map(({ text }) => text))];
   return [
     ...wrapBehind(lead, sentences.join(' '), style, context),
-    ...(hasCommands ? noteLines(INDENT + GAP, notes, 'plain', context) : []),
+    ...(isList ? noteLines(INDENT + GAP, notes, 'plain', context) : []),
   ];
 }
 

@@ -166,10 +166,6 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /[Rr]aise the quota|^pods \S+ is forbidden: exceeded quota/,
     perform: ({ protection }) => (protection!.obstacles.exceedsQuota = false),
   },
-  'uncordons the node': {
-    words: /Uncordon the nodes?,/,
-    ...forEach(({ nodes }, each) => nodes!.cordon(nodes!.hostOf(each), false)),
-  },
   'deletes the object': {
     words: /deleted on purpose, delete this object/,
     applies: (_world, { timeline }) => timeline?.isDeleted === true,

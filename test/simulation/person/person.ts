@@ -44,7 +44,8 @@ export class Person {
 
   /** Follows the first piece of advice, if there is one. */
   async glance(): Promise<void> {
-    const piece = (await this.look()).pieces.find((each) => !this.isLastResort(each));
+    const { pieces } = await this.look();
+    const piece = pieces.find((each) => !this.isLastResort(each) && !this.hasBetter(each, pieces));
     if (piece) await this.follow(piece, ' --timeout 20s');
   }
 
@@ -56,7 +57,9 @@ export class Person {
       const { status, pieces } = await this.look();
       if (status.text.includes('\n  Safe: ') && pieces.length === 0) return true;
       shownSinceS = new Map(pieces.map(({ name }) => [name, shownSinceS.get(name) ?? this.nowS]));
-      const piece = pieces.find((each) => this.isDue(each, shownSinceS.get(each.name)!));
+      const piece = pieces.find(
+        (each) => this.isDue(each, shownSinceS.get(each.name)!) && !this.hasBetter(each, pieces),
+      );
       if (piece?.chore && !piece.chore.perform) {
         this.tell(`a person would have to ${piece.name}`);
         return false;
@@ -110,6 +113,13 @@ export class Person {
     const isGone = (id: number) => retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id)));
     const givenUp = [...name.matchAll(/--gone (\S+)|repair (\d+) .*--accept-loss/g)];
     return givenUp.flatMap((match) => match.findLast(Boolean)!.split(',').map(Number)).every(isGone);
+  }
+
+  /** An alternative waits while the recommended step is possible. A machine comes back only when the history says so. */
+  private hasBetter({ role }: Piece, pieces: readonly Piece[]): boolean {
+    const isPossible = (piece: Piece) =>
+      piece.role === 'Recommended' && !this.isLastResort(piece) && !this.followed.has(piece.name);
+    return role === 'Alternative' && pieces.some(isPossible);
   }
 
   /** Whoever has cordoned a node had a reason. */

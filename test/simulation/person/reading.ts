@@ -7,10 +7,13 @@ export interface Piece extends Subject {
   /** The command line, or the name of the chore with its subject. */
   readonly name: string;
   readonly chore?: Chore;
+  /** As the status has marked it. */
+  readonly role: 'Recommended' | 'Alternative' | undefined;
 }
 
 /** In backticks or quotes, or on a line of its own. */
 const COMMAND = /`(kubectl [^`]+)`|"(kubectl [^"]+)"|^ *(?:->|\$) (kubectl .+)/g;
+const MARKS = /(Recommended|Alternative|Afterwards)(?::|, only if)/g;
 const SAFEKEEPERS = /[Ss]afekeepers? (\d+(?:(?:, | and )\d+)*)/g;
 
 /** In the order in which they stand. */
@@ -23,7 +26,16 @@ export function piecesIn(world: World, text: string): Piece[] {
     const contextOf = (match: RegExpExecArray) => {
       const lead = above + line.slice(0, match.index + match[0].length);
       const ids = [...lead.matchAll(SAFEKEEPERS)].at(-1)?.[1]?.match(/\d+/g) ?? [];
-      return { index: match.index, lead, timeline, safekeepers: ids.map((id) => world.neon.safekeeper(Number(id))) };
+      const paragraph = above === '' ? lead : (lines[at - 1] ?? '');
+      const mark = [...paragraph.matchAll(MARKS)].at(-1)?.[1];
+      const role = mark === 'Recommended' || mark === 'Alternative' ? mark : undefined;
+      return {
+        index: match.index,
+        role,
+        lead,
+        timeline,
+        safekeepers: ids.map((id) => world.neon.safekeeper(Number(id))),
+      };
     };
     const commands = [...line.matchAll(COMMAND)].map((match) => ({
       ...contextOf(match),

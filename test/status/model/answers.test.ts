@@ -103,6 +103,20 @@ describe('can the databases commit', () => {
   });
 });
 
+test('commits are called lost, kept, or unknown', () => {
+  expect(ask('loss', claiming({ QuorumIntact: ['True', 'QuorumPresent'] }))).toBe('green No:');
+  expect(ask('loss', outage(8))).toMatch(/^dim Unknown/);
+  expect(ask('loss', having(many(2, 'gone', quorumLostStatus())))).toMatch(/^red Perhaps: .* of 2 timelines/);
+});
+
+test('what the operator does by itself is under way, and no step', () => {
+  const at = '2026-01-01T12:10:00Z';
+  const outages = [{ safekeeper: 3, node: 'c', state: 'NotReady', since: at, remedy: 'Wait', newDiskAt: at } as const];
+  const scene = withStatus(healthy(1), { protection: { ...NOTHING_YET, outages } });
+  expect(ask('work', scene)).toMatch(/^yellow Waiting: .* The operator replaces its volume/);
+  expect(ask('todo', scene)).toBe('green Nothing:');
+});
+
 test('a safekeeper may be stopped only if cluster and timelines agree', () => {
   const scene = healthy(3);
   expect(ask('maintenance', scene)).toMatch(/^green Yes/);
@@ -201,13 +215,17 @@ describe('what should I do', () => {
     [
       'gives a member up',
       { decision: 'a', absent: [3] },
-      /--dry-run .*never starts again.* rescue skc\/main -n neon --gone 3$/,
+      /bring it back.* Alternative, .*never starts again.* rescue skc\/main -n neon --gone 3$/,
     ],
-    ['deletes replicas', { decision: 'a', deletes: [2] }, /--dry-run .* rescue skc\/main -n neon --delete-outdated$/],
+    [
+      'deletes replicas',
+      { decision: 'a', deletes: [2] },
+      /price: .* deleted .* rescue skc\/main -n neon --delete-outdated$/,
+    ],
     [
       'is refused',
       { problem: 'Cordoned.', command: 'kubectl uncordon a' },
-      /if you can\. A rescue cannot.* uncordon a$/,
+      /loses nothing\. Alternative, .* A rescue cannot.* uncordon a$/,
     ],
   ])('for a rescue that %s', (_, plan, steps) => {
     const positions = { lsn: '0/1', committedLsn: '0/1', walLostBytes: 0 };

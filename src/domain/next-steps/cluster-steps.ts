@@ -1,0 +1,217 @@
+import { countOf, nameAll } from '../../base/text.ts';
+import { type Advice, MAKE_OBJECTS } from '../advice.ts';
+import { BRING_DISK_BACK, KEEP_COPIES, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
+import { type NodeOutage, waysOutOf } from './outage-steps.ts';
+import { RELEASE_BRAKE } from './timeline-steps.ts';
+import { type Alternative, isAlternative, marked, type Way } from './way.ts';
+
+// The table that says what a person should do about a cluster: for its message, the plugin and the page.
+
+/** Advice that a status has stored, such as the answer of the timelines' table. */
+export interface Quote {
+  readonly text: string;
+  readonly command?: string | undefined;
+}
+
+/** What each kind of cause has to tell. `who` names timelines. */
+interface Causes {
+  NoPods: { readonly wereSeen: boolean };
+  NodeDown: { readonly outage: NodeOutage };
+  /** `pods` is empty unless all are known. */
+  Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
+  Unlisted: { readonly id: number };
+  PodUnknown: Quote;
+  DisksLost: { readonly isRescuable: boolean };
+  /** The obstacle to a rescue that has not begun. */
+  RescueRefused: Quote;
+  /** `isDiskExpected`: one of `gone` may come back with its volume, because its node reboots or its pod can move. */
+  RescueNeedsConsent: {
+    readonly text: string;
+    readonly gone: readonly number[];
+    readonly deletesOutdated: boolean;
+    readonly isDiskExpected: boolean;
+  };
+  RescueBlocked: Quote;
+  RestoreWaits: { readonly ids: readonly number[]; readonly pod: string | undefined };
+  AllDisksEmpty: { readonly count: number };
+  StormBrake: object;
+  ClusterStalled: { readonly text: string };
+  /** Without `selector` it is one timeline. */
+  ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
+  TimelineBlocked: Quote;
+  BlockedNotShown: { readonly count: number };
+  NoObjects: object;
+  ClusterPaused: object;
+  TimelinePaused: { readonly who: string; readonly count: number };
+  ComputesNeedList: { readonly count: number };
+  Notice: Quote;
+  Unprotected: object;
+  /** Commits have stopped, or may have. */
+  Unexplained: object;
+}
+
+export type CauseKind = keyof Causes;
+
+/** `about` is the caller's handle for the timelines that the cause concerns. Its steps carry it, too. */
+export type Cause<About = never> = {
+  [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
+}[CauseKind];
+
+/** A way, whose command is an action or a quoted line. */
+type Quoting<Base> = Base & Pick<Quote, 'command'>;
+export type Step<About, Base = Advice> = Quoting<Base> & { readonly about?: About | undefined };
+
+export interface NextSteps<About> {
+  /** What must not be done meanwhile. */
+  readonly caution: Advice | undefined;
+  /** Undefined if there is nothing to do. */
+  readonly recommended: Step<About> | undefined;
+  /** The cheapest comes first. */
+  readonly alternatives: readonly Step<About, Alternative>[];
+  /** Steps for other causes, which can wait. */
+  readonly later: readonly Step<About>[];
+}
+
+type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
+
+const quote = ({ text, command }: Quote) => [{ text, command }];
+
+/**
+ * The rows, in the order of their steps: what brings a disk back, then what goes on without it, then the rest. A row
+ * that gives something up returns an {@link Alternative}.
+ */
+const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
+  // A pod that is gone cannot be described, so the command lists the refusals.
+  NoPods: ({ wereSeen }) => [
+    {
+      text: wereSeen
+        ? 'All pods are gone. Unless their workload was removed or has other labels now, find out why new pods are refused'
+        : 'No pod was found. If spec.discovery.pods.selector is right, find out why the pods are refused',
+      action: { kind: 'ListRefusals' },
+    },
+  ],
+  NodeDown: ({ outage }) => waysOutOf(outage),
+  Unreachable: ({ ids, pods }, all) => {
+    const what = pods.length === 0 ? 'pod' : nameAll('pod', pods);
+    const text = `Bring back ${nameAll('safekeeper', ids)}: check ${what}, node and network`;
+    return has(all, 'NoPods') ? [] : [{ text, action: { kind: 'ListPods' } }];
+  },
+  Unlisted: ({ id }) => [{ text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it has its disk` }],
+  PodUnknown: quote,
+  DisksLost: ({ isRescuable }, all) => {
+    const isNamed = has(all, 'Unreachable', 'Unlisted') || all.some(needsNodeBack);
+    const isExplained = has(all, 'RescueRefused', 'RescueBlocked') || all.some(asksForConsent);
+    return [
+      ...(isNamed ? [] : [BRING_DISK_BACK]),
+      ...(isExplained && !isRescuable ? [] : [rescueInstead(isRescuable)]),
+    ];
+  },
+  RescueRefused: ({ text, command }) => [{ ...RESCUE_TERMS, text, command }],
+  RescueNeedsConsent: ({ text, gone, deletesOutdated, isDiskExpected }) =>
+    isDiskExpected
+      ? []
+      : [
+          {
+            onlyIf: RESCUE_TERMS.onlyIf,
+            price: [
+              gone.length > 0 ? `commits that only ${nameAll('safekeeper', gone)} had are lost` : RESCUE_TERMS.price,
+              ...(deletesOutdated ? ['outdated replicas are deleted without a copy'] : []),
+            ].join(', and '),
+            text: `A rescue needs your consent. ${text}`,
+            action: { kind: 'RescueWithout', gone, deletesOutdated },
+          },
+        ],
+  RescueBlocked: quote,
+  RestoreWaits: ({ ids, pod }) => [
+    {
+      text: `The log of restore says what ${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for`,
+      action: pod === undefined ? undefined : { kind: 'Logs', pod, container: 'restore' },
+    },
+  ],
+  AllDisksEmpty: ({ count }) => [
+    {
+      text: `Keep the old disks: ${countOf(count, 'timeline is', 'timelines are')} lost on all safekeepers`,
+      action: { kind: 'DescribeCluster' },
+    },
+  ],
+  StormBrake: () => [{ ...RELEASE_BRAKE, text: `StormBrake: ${RELEASE_BRAKE.text}` }],
+  ClusterStalled: ({ text }) => [{ text, action: { kind: 'DescribeCluster' } }],
+  ApprovalNeeded: ({ who, selector }) => [
+    {
+      text: `Approve the recovery of ${who}`,
+      action: selector === undefined ? { kind: 'Approve' } : { kind: 'ApproveAll', selector },
+    },
+  ],
+  TimelineBlocked: quote,
+  BlockedNotShown: ({ count }) => [
+    { text: `Look at ${countOf(count, 'blocked timeline')} not shown here`, action: { kind: 'DescribeCluster' } },
+  ],
+  NoObjects: () => [
+    {
+      text: 'Have the operator create SafekeeperTimeline objects for the blocked timelines. Their status says what each one needs',
+      action: MAKE_OBJECTS,
+    },
+  ],
+  ClusterPaused: () => [
+    { text: 'Resume recoveries when your work is done', action: { kind: 'Resume', of: 'Cluster' } },
+  ],
+  TimelinePaused: ({ who, count }) => [
+    {
+      text: `Resume the recovery of ${who}${count === 1 ? '' : ', each like this one'}`,
+      action: { kind: 'Resume', of: 'Timeline' },
+    },
+  ],
+  ComputesNeedList: ({ count }) => [
+    {
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. Each needs it once its timeline is copied, and is counted here until it has connected`,
+    },
+  ],
+  Notice: quote,
+  Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],
+  Unexplained: (_, all) =>
+    all.length > 1 ? [] : [{ text: 'Find out why replicas do not respond', action: { kind: 'DescribeCluster' } }],
+};
+
+export const CAUSE_KINDS = Object.keys(ROWS) as CauseKind[];
+
+/** The answer does not depend on the order of causes of different kinds. */
+export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<About> {
+  const ways = CAUSE_KINDS.flatMap((kind) =>
+    causes
+      .filter((cause) => cause.kind === kind)
+      .flatMap((cause) => (ROWS[kind] as Row<CauseKind>)(cause, causes).map((way) => ({ ...way, about: cause.about }))),
+  );
+  const alternatives = ways.filter((way): way is typeof way & Alternative => isAlternative(way));
+  const [first, ...later] = ways.filter((way) => !isAlternative(way));
+  return {
+    caution: has(causes, 'DisksLost') ? KEEP_COPIES : undefined,
+    // An alternative never stands alone.
+    recommended: first ?? (alternatives.length === 0 ? undefined : BRING_DISK_BACK),
+    alternatives,
+    later,
+  };
+}
+
+/** The steps in the order in which people read them, each marked as what it is. */
+export function listSteps<About>({ caution, recommended, alternatives, later }: NextSteps<About>): Step<About>[] {
+  if (recommended === undefined) return [];
+  const lead = (words: string, step: Step<About>) => ({ ...step, text: `${words}: ${step.text}` });
+  return [
+    ...(caution === undefined ? [] : [caution]),
+    alternatives.length + later.length === 0 ? recommended : lead('Recommended', recommended),
+    ...alternatives.map(marked),
+    ...later.map((step) => lead('Afterwards', step)),
+  ];
+}
+
+function has(all: readonly Cause<unknown>[], ...kinds: readonly CauseKind[]): boolean {
+  return all.some(({ kind }) => kinds.includes(kind));
+}
+
+function needsNodeBack(cause: Cause<unknown>): boolean {
+  return cause.kind === 'NodeDown' && waysOutOf(cause.outage).length > 0;
+}
+
+function asksForConsent(cause: Cause<unknown>): boolean {
+  return cause.kind === 'RescueNeedsConsent' && !cause.isDiskExpected;
+}

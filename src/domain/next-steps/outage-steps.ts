@@ -1,0 +1,126 @@
+import { nameAll } from '../../base/text.ts';
+import type { Advice } from '../advice.ts';
+import type { Way } from './way.ts';
+
+/** Nobody is offered to give up a volume before its node has had this time. Kubernetes waits as long before it evicts pods. */
+export const REBOOT_MS = 5 * 60_000;
+
+/** Safekeepers that cannot run on their volumes, all for the same cause. */
+export interface NodeOutage {
+  readonly safekeepers: readonly number[];
+  readonly nodes: readonly string[];
+  /** What has happened, as a sentence without its full stop. */
+  readonly fact: string;
+  readonly isCordoned: boolean;
+  /** The node is ready again, but the safekeeper has not started. */
+  readonly isBack: boolean;
+  readonly signOfLife: string | undefined;
+  readonly remedy:
+    | 'Wait'
+    | 'NewDisk'
+    | 'GiveUpDisk'
+    | 'TaintOutOfService'
+    | 'AddNode'
+    | 'RemoveFinalizer'
+    | 'BringBack';
+  /** The safekeeper that may get a new disk. */
+  readonly offered: number;
+  readonly newDiskAt: string | undefined;
+  readonly heldBy: string | undefined;
+  readonly isPlaceUnchecked: boolean;
+}
+
+/** Whether the node has been down for less than a reboot takes. */
+export function mayReboot(
+  {
+    state,
+    since,
+    backSince,
+  }: { readonly state: string; readonly since: string; readonly backSince?: string | undefined },
+  nowMs: number,
+): boolean {
+  const isDown = (state === 'NotReady' || state === 'Unknown') && backSince === undefined;
+  return isDown && nowMs - Date.parse(since) < REBOOT_MS;
+}
+
+/** What happens without a person; undefined if the outage needs one. */
+export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): string | undefined {
+  if (remedy !== 'Wait' || signOfLife !== undefined) return undefined;
+  return newDiskAt === undefined
+    ? `${fact}. Kubernetes has yet to start the pod`
+    : `${fact}. The operator replaces its volume, beginning at ${newDiskAt}`;
+}
+
+/** The step that keeps the volume, and then the alternative, if there is one. */
+export function waysOutOf(outage: NodeOutage): Way[] {
+  if (outlookOf(outage) !== undefined) return [];
+  const step = harmlessStep(outage);
+  return [{ ...step, text: `${outage.fact}. ${step.text}` }, ...alternativesTo(outage)];
+}
+
+function harmlessStep(outage: NodeOutage): Advice {
+  const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
+  const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
+  // Switching several off could end the quorum, so that is not advised. The status has each sign of life.
+  if (signOfLife !== undefined)
+    return {
+      text:
+        safekeepers.length === 1
+          ? `The safekeeper still runs there: ${signOfLife}. Reconnect that node, or switch it off`
+          : `The safekeepers still run there. Reconnect ${theNodes}`,
+    };
+  if (remedy === 'AddNode')
+    return { text: 'The new pod fits no node without another safekeeper. Add a node, unless an autoscaler does' };
+  if (remedy === 'RemoveFinalizer')
+    return {
+      text: `The volume is not replaced: ${heldBy}. Start the controller that owns that finalizer, or remove the finalizer`,
+    };
+  const note = whyNoNewVolume(outage);
+  if (outage.isBack) return { text: "Correct what the pod's events name", note };
+  return outage.isCordoned
+    ? { text: `Uncordon ${theNodes}`, action: { kind: 'Uncordon', nodes }, note }
+    : { text: `Bring ${theNodes} back, which loses nothing`, note };
+}
+
+function whyNoNewVolume({ safekeepers, remedy, heldBy }: NodeOutage): string | undefined {
+  if (heldBy === undefined || remedy === 'GiveUpDisk') return undefined;
+  const who = nameAll('safekeeper', safekeepers);
+  return remedy === 'BringBack'
+    ? `Only if that is impossible, ${who} will need new storage, which has to wait: ${heldBy}.`
+    : `The operator does not replace the volume of ${who} by itself: ${heldBy}.`;
+}
+
+function alternativesTo({ remedy, nodes, offered, signOfLife, ...outage }: NodeOutage): Way[] {
+  if (signOfLife !== undefined) return [];
+  const onlyIf = `safekeeper ${offered} can never run on its volume again`;
+  const place = outage.isPlaceUnchecked
+    ? 'First make sure that a node without a safekeeper can take the pod and a new volume. '
+    : '';
+  if (remedy === 'TaintOutOfService')
+    return [
+      {
+        onlyIf: 'you have made sure that the power is off, and it stays off',
+        price: `Kubernetes deletes all pods on ${nameAll('node', nodes)}, but no volume`,
+        text: 'Let the pod move with its volume',
+        action: { kind: 'TaintOutOfService', nodes },
+      },
+    ];
+  if (remedy === 'NewDisk')
+    return [
+      {
+        onlyIf,
+        price: 'its replicas are given up and copied again from the other safekeepers, and commits pause for a moment',
+        text: `${place}Give safekeeper ${offered} a new disk`,
+        action: { kind: 'Repair', safekeeper: offered, newDisk: true },
+      },
+    ];
+  if (remedy !== 'GiveUpDisk') return [];
+  return [
+    {
+      onlyIf,
+      price: 'the newest commits may be lost',
+      text: `${place}Keep computes and pageservers running, and give up the disk of safekeeper ${offered}`,
+      action: { kind: 'GiveUpDisk', safekeeper: offered },
+    },
+  ];
+}

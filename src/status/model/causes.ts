@@ -1,0 +1,246 @@
+import { labels } from '../../api/names.ts';
+import { nodeOutagesOf } from '../../api/outage-messages.ts';
+import { isDecidable } from '../../api/rescue.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import type { Address } from '../../domain/advice.ts';
+import { writeProse } from '../../domain/conditions/prose.ts';
+import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
+import type { Cause } from '../../domain/next-steps/cluster-steps.ts';
+import { mayReboot } from '../../domain/next-steps/outage-steps.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import {
+  addressFor,
+  advisedCommand,
+  commandFor,
+  isPaused,
+  isPausedItself,
+  isRescuable,
+  obstacleToRescue,
+} from './advice.ts';
+import { type ClusterFacts, unreachableIds, waitingIds } from './answer.ts';
+import { readFix } from './commands.ts';
+import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
+import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
+import { needsNewList } from './timeline.ts';
+import type { ViewContext } from './view-context.ts';
+
+// Reads from the statuses what is wrong with a cluster. Order and steps are left to the table in domain/next-steps.
+
+type Found = Cause<TimelineGroup>;
+
+/** Groups that get a step of their own. */
+const GROUPS_MAX = 3;
+
+/** `isBlocked`: some timeline, or the cluster, goes on only after a person has acted. */
+export function causesOf(facts: ClusterFacts, context: ViewContext): { causes: Found[]; isBlocked: boolean } {
+  const blocking = [lostQuorums, clusterProblems, blockedTimelines].flatMap((find) => find(facts, context));
+  const others = [absences, waitingRestores, consents, waits, notices].flatMap((find) => find(facts, context));
+  return { causes: [...blocking, ...others], isBlocked: blocking.length > 0 };
+}
+
+function absences({ cluster }: ClusterFacts, context: ViewContext): Found[] {
+  const { protection } = cluster.status ?? {};
+  const outages = nodeOutagesOf(protection);
+  const ids = unreachableIds(cluster).filter((id) => outages.every(({ safekeepers }) => !safekeepers.includes(id)));
+  const pods = podsOf(cluster, ids);
+  return [
+    ...outages.map((outage) => ({ kind: 'NodeDown', outage }) as const),
+    ...when(ids.length > 0, { kind: 'Unreachable', ids, pods: pods.length === ids.length ? pods : [] }),
+    ...(protection?.findings ?? []).flatMap((finding): Found[] => {
+      if (finding.reason === 'NoPods') return [{ kind: 'NoPods', wereSeen: (protection?.identities ?? []).length > 0 }];
+      const isUnknown = finding.reason === 'PodUnidentified' || finding.reason === 'PodMissing';
+      return when(isUnknown, { kind: 'PodUnknown', text: readFix(finding, context) });
+    }),
+  ];
+}
+
+/** One cause for all timelines whose quorum is lost, and what is in the way of their rescues. */
+function lostQuorums({ groups }: ClusterFacts, context: ViewContext): Found[] {
+  const lost = groups.filter(needsRescue);
+  if (lost[0] === undefined) return [];
+  return [
+    { kind: 'DisksLost', isRescuable: lost.some(({ example }) => isRescuable(example)), about: lost[0] },
+    ...distinct(lost.flatMap((group) => obstaclesOf(group, context))),
+  ];
+}
+
+/** Without a plan, and while a survivor is copied, the timeline's own advice says what is in the way. */
+function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
+  const { phase, problem } = group.example.status?.rescue ?? {};
+  const kind = phase === 'Planned' ? 'RescueRefused' : 'RescueBlocked';
+  if (phase === 'Planned' || problem !== undefined)
+    return obstacleToRescue(group.example, context).map((quote) => ({ kind, ...quote, about: group }));
+  return ['QuorumLost', 'AllReplicasLost'].includes(group.reason) ? [] : [causeOf(group, context, kind)];
+}
+
+/** Plans that give up a member or delete replicas. A member that is starting is worth the wait. */
+function consents({ cluster, groups }: ClusterFacts, { nowMs }: ViewContext): Found[] {
+  const { safekeepers, protection } = cluster.status ?? {};
+  const reachable = safekeepers?.flatMap((each) => (each.reachable ? each.id : [])) ?? [];
+  const starting = [...waitingIds(cluster), restartedIn(cluster)];
+  const expected = (protection?.outages ?? [])
+    .filter((outage) => outage.remedy === 'TaintOutOfService' || mayReboot(outage, nowMs))
+    .map(({ safekeeper }) => safekeeper);
+  const causes = groups.filter(needsPerson).flatMap((about): Found[] => {
+    const { example, replicas } = about;
+    const entry = example.status?.rescue;
+    if (entry?.decision === undefined || isDecidable(entry) || isPaused(example)) return [];
+    const [gone, deletesOutdated] = [entry.absent, entry.deletes.length > 0];
+    const isBack = (id: number) => reachable.includes(id) && replicas.get(id)?.state === 'Unreachable';
+    const isDiskExpected = gone.some((id) => starting.includes(id) || isBack(id) || expected.includes(id));
+    const texts = [gone.length > 0 ? describeAbsent(example, gone) : [], deletesOutdated ? NO_QUARANTINE : []].flat();
+    return [
+      ...gone.flatMap((id) =>
+        when(safekeepers?.every((each) => each.id !== id) === true, { kind: 'Unlisted', id, about }),
+      ),
+      { kind: 'RescueNeedsConsent', text: texts.join(' '), gone, deletesOutdated, isDiskExpected, about },
+    ];
+  });
+  return distinct(causes);
+}
+
+function waitingRestores({ cluster }: ClusterFacts, context: ViewContext): Found[] {
+  const ids = waitingIds(cluster);
+  const { by, expectedEndAt = '' } = cluster.status?.healing ?? {};
+  const isOnTime = by === 'Restore' && Date.parse(expectedEndAt) > context.nowMs;
+  return when(ids.length > 0 && !isOnTime, { kind: 'RestoreWaits', ids, pod: podsOf(cluster, ids)[0] });
+}
+
+/** Problems of the cluster itself, and of timelines that are not among the groups. */
+function clusterProblems({ cluster, groups }: ClusterFacts, context: ViewContext): Found[] {
+  const { conditions, timelines, missing } = cluster.status ?? {};
+  if (missing !== undefined) return [{ kind: 'AllDisksEmpty', count: missing.count }];
+  const stalled = findCondition(conditions, 'Stalled');
+  // A rescue passes the brake.
+  const isCovered = (group: TimelineGroup) =>
+    group.reason === stalled?.reason ||
+    (stalled?.reason === 'StormBrake' && (needsRescue(group) || group.reason === 'Rescuing'));
+  if (stalled?.status === 'True' && !groups.some(isCovered)) {
+    const text = `${stalled.reason}: ${runbookOf(stalled.reason, addressFor(cluster, context))}`;
+    return [stalled.reason === 'StormBrake' ? { kind: 'StormBrake' } : { kind: 'ClusterStalled', text }];
+  }
+  const count = Math.min(
+    (timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson)),
+    (timelines?.total ?? 0) - sizeOf(groups),
+  );
+  return when(count > 0, { kind: 'BlockedNotShown', count });
+}
+
+function blockedTimelines({ groups }: ClusterFacts, context: ViewContext): Found[] {
+  const blocked = groups.filter((group) => needsPerson(group) && !needsRescue(group));
+  const count = sizeOf(blocked.slice(GROUPS_MAX));
+  return [
+    ...blocked.slice(0, GROUPS_MAX).map((group) => causeOf(group, context, 'TimelineBlocked')),
+    ...when(count > 0, { kind: 'BlockedNotShown', count }),
+  ];
+}
+
+/** Quotes what the operator has decided for the timeline. */
+function causeOf(
+  about: TimelineGroup,
+  context: ViewContext,
+  kind: 'TimelineBlocked' | 'RescueBlocked' | 'RescueRefused',
+): Found {
+  const { example, count, reason } = about;
+  const who = nameOfGroup(about);
+  if (example.status?.proposal?.forced === false) {
+    const selector = count === 1 ? undefined : `${labels.cluster}=${example.spec.clusterRef.name}`;
+    return { kind: 'ApprovalNeeded', who, selector, about };
+  }
+  const [obstacle] = reason === 'Rescuing' ? obstacleToRescue(example, context) : [];
+  if (obstacle !== undefined) return { kind, ...obstacle, text: `${reason} of ${who}: ${obstacle.text}`, about };
+  // To delete an object or to name its members is right only in the cases that its message names.
+  const advice = ['DeleteObject', 'NameMembers'].includes(example.status?.remedy ?? '')
+    ? undefined
+    : example.status?.advice;
+  const advised = advice === undefined || reason === 'TimelineDeleted' ? {} : advisedCommand(example, context);
+  return {
+    kind,
+    text: `${reason} of ${who}: ${advice?.text ?? runbookOf(reason, addressFor(example, context))}`,
+    command: advised.command ?? commandFor(example, { kind: 'ShowTimeline' }, context),
+    about,
+  };
+}
+
+/** The first step of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
+function runbookOf(reason: string, address: Address): string {
+  const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
+  const plain = writeProse(todo ?? 'Read its message.', address);
+  return `${plain} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
+}
+
+/** Recoveries and replacements that wait for something which a person has set, or has to set. */
+function waits(facts: ClusterFacts, context: ViewContext): Found[] {
+  const { cluster, groups } = facts;
+  // With fencing Never a wait for the compute may not end.
+  const unfenced = groups.filter(
+    ({ reason, example }) => reason === 'WaitingForCompute' && example.status?.advice !== undefined,
+  );
+  const paused = groups.filter(
+    ({ severity, example }) => severity !== 'Redundant' && isPausedItself(example, context.nowMs),
+  );
+  const count = (cluster.status?.replacements ?? []).reduce((sum, { waiting }) => sum + waiting, 0);
+  return [
+    ...unfenced.slice(0, GROUPS_MAX).map((group) => causeOf(group, context, 'TimelineBlocked')),
+    ...when(lacksObjects(facts), { kind: 'NoObjects' }),
+    ...when(isPausedItself(cluster, context.nowMs), { kind: 'ClusterPaused' }),
+    ...paused
+      .slice(0, GROUPS_MAX)
+      .map((about) => ({ kind: 'TimelinePaused', who: nameOfGroup(about), count: about.count, about }) as const),
+    ...when(count > 0, {
+      kind: 'ComputesNeedList',
+      count,
+      about: groups.findLast(({ example }) => needsNewList(example)),
+    }),
+  ];
+}
+
+/** The advice for a timeline stands in its object. */
+function lacksObjects({ cluster, groups }: ClusterFacts): boolean {
+  const unshown = (cluster.status?.timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson));
+  return (
+    cluster.spec.inventory?.timelines === 'None' && (unshown > 0 || (groups.length === 0 && waitsForFence(cluster)))
+  );
+}
+
+function waitsForFence({ spec, status }: SafekeeperCluster): boolean {
+  return status?.state === 'WaitingForCompute' && spec.recovery?.fencing === 'Never';
+}
+
+/** The operator reports a problem of its installation as a condition that is named like its reason. */
+function notices({ cluster }: ClusterFacts): Found[] {
+  return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }) =>
+    type === 'Protected'
+      ? when(status === 'False', { kind: 'Unprotected' })
+      : when(type === reason && status === 'True' && type !== 'Paused' && type !== 'Available', {
+          kind: 'Notice',
+          text: message,
+        }),
+  );
+}
+
+/** A forced recovery that is running needs nobody, although its quorum is lost. */
+export function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean {
+  const isStalled = findCondition(example.status?.conditions, 'Stalled')?.status === 'True';
+  const isRescued = findCondition(example.status?.conditions, 'Reconciling')?.reason === 'Rescuing';
+  return isStalled || (severity === 'QuorumLost' && recoveries.length === 0 && !isRescued);
+}
+
+function needsRescue(group: TimelineGroup): boolean {
+  return group.severity === 'QuorumLost' && needsPerson(group);
+}
+
+function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[] {
+  return (status?.safekeepers ?? []).flatMap(({ id, pod }) => (ids.includes(id) && pod !== undefined ? pod : []));
+}
+
+/** Causes that differ only in their timelines count once. */
+function distinct(causes: readonly Found[]): Found[] {
+  const keyOf = (cause: Found) => JSON.stringify({ ...cause, about: undefined, command: undefined });
+  return [...new Map(causes.map((cause) => [keyOf(cause), cause])).values()].slice(0, GROUPS_MAX);
+}
+
+function when(holds: boolean, cause: Found): Found[] {
+  return holds ? [cause] : [];
+}

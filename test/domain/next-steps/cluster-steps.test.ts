@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import { type Cause, CAUSE_KINDS, listSteps, nextSteps } from '../../../src/domain/next-steps/cluster-steps.ts';
+import type { NodeOutage } from '../../../src/domain/next-steps/outage-steps.ts';
+
+const QUOTE = { text: 'Do that', command: 'kubectl get pods' };
+const REMEDIES = [
+  'Wait',
+  'NewDisk',
+  'GiveUpDisk',
+  'TaintOutOfService',
+  'AddNode',
+  'RemoveFinalizer',
+  'BringBack',
+] as const;
+const down = (changes: Partial<NodeOutage>): Cause => ({
+  kind: 'NodeDown',
+  outage: { safekeepers: [3], nodes: ['c'], fact: 'Node c is down', offered: 3, ...changes } as NodeOutage,
+});
+const consent = (isDiskExpected: boolean): Cause => ({
+  kind: 'RescueNeedsConsent',
+  text: 'Say so',
+  gone: [3],
+  deletesOutdated: false,
+  isDiskExpected,
+});
+
+const CAUSES: Cause[] = [
+  { kind: 'NoPods', wereSeen: true },
+  ...REMEDIES.flatMap((remedy) =>
+    [{}, { isCordoned: true }, { isBack: true }, { signOfLife: 'it responds' }].map((each) =>
+      down({ remedy, ...each }),
+    ),
+  ),
+  { kind: 'Unreachable', ids: [3], pods: [] },
+  { kind: 'Unlisted', id: 3 },
+  { kind: 'DisksLost', isRescuable: true },
+  { kind: 'DisksLost', isRescuable: false },
+  consent(true),
+  consent(false),
+  { kind: 'RestoreWaits', ids: [3], pod: 'sk-3' },
+  { kind: 'ApprovalNeeded', who: 'a', selector: undefined },
+  { kind: 'TimelinePaused', who: 'a', count: 1 },
+  ...(['PodUnknown', 'RescueRefused', 'RescueBlocked', 'ClusterStalled', 'TimelineBlocked', 'Notice'] as const).map(
+    (kind) => ({ kind, ...QUOTE }),
+  ),
+  ...(['AllDisksEmpty', 'BlockedNotShown', 'ComputesNeedList'] as const).map((kind) => ({ kind, count: 2 })),
+  ...(['StormBrake', 'NoObjects', 'ClusterPaused', 'Unprotected', 'Unexplained'] as const).map((kind) => ({ kind })),
+];
+/** Every one, two and three of them. */
+const TROUBLES = CAUSES.flatMap((a, i) => [
+  [a],
+  ...CAUSES.slice(i + 1).flatMap((b, j) => [[a, b], ...CAUSES.slice(i + j + 2).map((c) => [a, b, c])]),
+]);
+const COSTLY = ['Repair', 'GiveUpDisk', 'Rescue', 'RescueWithout', 'TaintOutOfService'];
+
+test('every row has a cause here', () => {
+  expect(new Set(CAUSES.map(({ kind }) => kind))).toEqual(new Set(CAUSE_KINDS));
+});
+
+test('what gives something up is only an alternative, and follows the one recommended step', () => {
+  const wrong = TROUBLES.find((causes) => {
+    const steps = nextSteps(causes);
+    const { recommended, alternatives, later } = steps;
+    const marks = listSteps(steps).flatMap(({ text }) => /^(Recommended|Alternative|Afterwards)/.exec(text)?.[0] ?? []);
+    const expected = [...alternatives.map(() => 'Alternative'), ...later.map(() => 'Afterwards')];
+    return (
+      [recommended, ...later].some((step) => COSTLY.includes(step?.action?.kind ?? '')) ||
+      marks.join() !== (expected.length === 0 ? '' : ['Recommended', ...expected].join())
+    );
+  });
+  expect(wrong).toBeUndefined();
+});
+
+test('a lost quorum always has a step, and a way to go on without the disks', () => {
+  const wrong = TROUBLES.filter((causes) => causes.some(({ kind }) => kind === 'DisksLost')).find((causes) => {
+    const { caution, recommended, alternatives } = nextSteps(causes);
+    const isBlocked = causes.some(({ kind }) => kind === 'RescueBlocked');
+    return caution === undefined || recommended === undefined || (alternatives.length === 0 && !isBlocked);
+  });
+  expect(wrong).toBeUndefined();
+});
+
+test('a dead node is brought back first, in whatever order the causes come', () => {
+  const causes: Cause[] = [consent(false), { kind: 'DisksLost', isRescuable: false }, down({ remedy: 'GiveUpDisk' })];
+  const { recommended, alternatives, later } = nextSteps(causes);
+  expect(recommended?.text).toContain('Bring the node back');
+  expect([alternatives.map(({ action }) => action?.kind), later]).toEqual([['GiveUpDisk', 'RescueWithout'], []]);
+  expect(nextSteps(causes.toReversed())).toEqual(nextSteps(causes));
+});
+
+test('nobody is asked to declare a safekeeper gone whose disk is expected back', () => {
+  expect(listSteps(nextSteps([consent(true), down({ remedy: 'Wait' })]))).toEqual([]);
+});
