@@ -30,6 +30,8 @@ export type Action = Verb | KubectlAction | OtherAction;
 type Verb =
   /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
+  /** Advise it only where `planRestartOfAll` allows it. */
+  | { readonly kind: 'RepairAll' }
   | { readonly kind: 'RepairReplica'; readonly safekeeper: string; readonly timeline: string }
   /** A new disk, although the old one may have the last copy of commits. */
   | { readonly kind: 'GiveUpDisk'; readonly safekeeper: number }
@@ -173,6 +175,8 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
   switch (action.kind) {
     case 'Repair':
       return own('repair', action.safekeeper, action.newDisk === true ? '--new-disk' : undefined, ...inCluster);
+    case 'RepairAll':
+      return own('repair', '--all', ...inCluster);
     case 'RepairReplica':
       return own('repair', action.safekeeper, '--timeline', action.timeline, ...inCluster);
     case 'GiveUpDisk':

@@ -17,6 +17,7 @@ import { runChecks } from './findings/checks.ts';
 import { type Finding, isAccepted } from './findings/finding.ts';
 import type { Observed } from './observe.ts';
 import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
+import { layoutOf } from './pods/identities.ts';
 import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { hasStorageAccess } from './pods/storage-access.ts';
@@ -130,8 +131,10 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const refusals = steady(blockersOf(observed, pod, 'Request'));
       const rehearsal = rehearsalOf(observed, pod);
       const lacksStorageAccess = (rehearsal?.restore === 'Template' && !hasStorageAccess(rehearsal.next)) || undefined;
-      const outlook = { pod: pod.metadata.name, obstacles, refusals, backoff, failure, lacksStorageAccess };
-      return id === undefined ? [] : [[id, outlook] as const];
+      const layout = layoutOf(pod, observed.identities);
+      const hasPodVolume = layout.ok && layout.value.volume !== undefined;
+      const outlook = { obstacles, refusals, backoff, failure, lacksStorageAccess, hasPodVolume };
+      return id === undefined ? [] : [[id, { ...outlook, pod: pod.metadata.name }] as const];
     }),
   );
 }

@@ -21,6 +21,10 @@ export interface RepairOutlook {
   readonly refusals: readonly Blocker[];
   /** Set if its next pod gets `restore` from a template that gives it no access to remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
+  /** Set if its data is on a volume, which outlasts a restart of its container. */
+  readonly hasPodVolume?: boolean | undefined;
+  /** Set if it has a bad replica, and no commit can be lost while it is stopped for a moment. */
+  readonly mayPause?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
   /** What its `restore` container has last failed at. */
   readonly failure?: RestoreFailure | undefined;

@@ -9,10 +9,7 @@ import type { World } from './world.ts';
 const WRITING = { isProtected: true, source: 'Pods', timelines: 2, busy: 1, nodes: 'Parallel' } as const;
 
 async function repairAll(world: World, flags: string[] = [], onConfirm?: (text: string) => void) {
-  world.command = ['repair', '--all', '-n', NAMESPACE, ...flags];
-  const result = await new Terminal(world).runPlugin(world.command, onConfirm);
-  world.command = [];
-  return result;
+  return await new Terminal(world).runPlugin(['repair', '--all', '-n', NAMESPACE, ...flags], onConfirm);
 }
 
 async function expectCommits(world: World): Promise<void> {

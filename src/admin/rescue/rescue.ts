@@ -5,7 +5,7 @@ import { mapBounded } from '../../base/concurrency.ts';
 import { countOf } from '../../base/text.ts';
 import { rescueOf } from '../../api/stored-rescue.ts';
 import { mayRetire } from '../../domain/rescue/rescue-step.ts';
-import { isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';
+import { isOverlong, isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';
 import { nameSafekeepers } from '../../status/model/words.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, type Session } from '../session.ts';
@@ -62,7 +62,9 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
   };
   const { timelines, notes, restarting, automatic } = await survey(session, options, order !== 'Cancel');
   let cases = timelines.flatMap((timeline) =>
-    order === 'Begin' ? caseOf(session, timeline, options, restarting) : (caseToEnd(timeline, order, automatic) ?? []),
+    order === 'Begin'
+      ? caseOf(session, timeline, options, restarting)
+      : (caseToEnd(timeline, order, automatic, session.clock.wallTimeMs()) ?? []),
   );
   say(
     cases.length + notes.length === 0
@@ -92,14 +94,16 @@ function caseToEnd(
   timeline: SafekeeperTimeline,
   order: 'Cancel' | 'Retire',
   automatic: Survey['automatic'],
+  wallTimeMs: number,
 ): Case | undefined {
   const { phase = 'Planned', refusal } = timeline.status?.rescue ?? {};
-  if (order === 'Retire') return mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
+  const begun = rescueOf(timeline.status?.rescue);
+  const isLastResort = begun !== undefined && isOverlong({ wallTimeMs }, begun);
+  if (order === 'Retire') return isLastResort || mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
   if (phase === 'Planned' || !isUnderWay({ phase })) {
     const mayBegin = hasOpenDecision(timeline) || automatic.has(timeline.spec.clusterRef.name);
     return mayBegin ? { timeline, result: 'Ready' } : undefined;
   }
-  const begun = rescueOf(timeline.status?.rescue);
   return begun !== undefined && mayCancel(begun)
     ? { timeline, result: 'Ready' }
     : { timeline, result: 'Refused', note: { problem: 'It is past its point of no return.' } };

@@ -40,7 +40,7 @@ export function rescueCommand(program: string): Command {
     .option('--gone <ids>', 'safekeepers that are away and never start on their old disk again', parseIds)
     .option('--delete-outdated', 'delete outdated replicas where no restore container can move them to quarantine')
     .addOption(new Option('--cancel', 'end rescues that have not reached their point of no return').conflicts('retire'))
-    .option('--retire', 'give up timelines whose rescue is refused for good, so that they hold no maintenance back')
+    .option('--retire', 'give up timelines whose rescue is refused for good, or has lasted 15 minutes')
     .option('--dry-run', 'only print the plan')
     .option('-y, --yes', 'do not ask; the plan is still printed')
     .addOption(new Option('-o, --output <format>', 'print the plan or the result for scripts').choices(['json']))

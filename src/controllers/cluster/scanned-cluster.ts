@@ -1,7 +1,7 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
+import { acceptedLosses, badReplicas, findRepairs, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
 import type { Blocker, LastingBlocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
@@ -95,11 +95,12 @@ function expectRepairs(
   const records = [...cluster.timelines.values()];
   const waiting = records.filter(({ verdict }) => verdict?.repair !== undefined);
   const isUp = isUpIn(cluster.presence);
+  const pausable = findRepairs(records, isUp, [], false, true);
   const complete = ([id, outlook]: [number, RepairOutlook]): [number, RepairOutlook] => {
     const isBlocked = waiting.length > 0 && isRepairBlocked(records, toSafekeeperId(id), isUp);
-    return [id, isBlocked ? { ...outlook, obstacles: [...outlook.obstacles, NEEDED] } : outlook];
+    const obstacles = isBlocked ? [...outlook.obstacles, NEEDED] : outlook.obstacles;
+    return [id, { ...outlook, obstacles, mayPause: pausable.has(id) || undefined }];
   };
-  const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)));
-  cluster.repairOutlooks.updateRestartOfAll(refusalOfAll);
+  const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)), refusalOfAll);
   cluster.schedule.prioritize(waiting.filter(({ verdict }) => changed.includes(Number(verdict?.repair))));
 }

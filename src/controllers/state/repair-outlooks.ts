@@ -1,4 +1,5 @@
 import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Deadlock } from '../../domain/next-steps/restart.ts';
 import type { Blocker } from '../../protection/disruptions/blocker.ts';
 import type { RepairOutlook } from '../../protection/scanned-cluster.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
@@ -25,19 +26,23 @@ export class RepairOutlooks {
     return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));
   }
 
-  /** Why `repair --all` would refuse now; undefined if it is allowed. */
-  whyNotRestartAll(): Blocker | undefined {
-    return this.refusalOfAll;
-  }
-
-  updateRestartOfAll(refusal: Blocker | undefined): void {
-    this.refusalOfAll = refusal;
+  /** Undefined unless the safekeeper's restart waits for another timeline that cannot be healed first. */
+  deadlockOf(id: SafekeeperId): Deadlock | undefined {
+    return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;
   }
 
   /** Returns the safekeepers whose outlook has changed. */
-  update(outlooks: ReadonlyMap<number, RepairOutlook>): number[] {
-    const changed = [...outlooks].filter(([id, outlook]) => !semanticEqual(outlook, this.outlooks.get(id)));
+  update(outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined): number[] {
+    const hasWayOutChanged = refusalOfAll?.reason !== this.refusalOfAll?.reason;
+    const changed = [...outlooks].filter(
+      ([id, outlook]) => !semanticEqual(outlook, this.outlooks.get(id)) || (hasWayOutChanged && isHeld(outlook)),
+    );
     this.outlooks = outlooks;
+    this.refusalOfAll = refusalOfAll;
     return changed.map(([id]) => id);
   }
+}
+
+function isHeld({ obstacles }: RepairOutlook): boolean {
+  return obstacles.some(({ reason }) => reason === 'Needed');
 }

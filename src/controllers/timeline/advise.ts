@@ -8,6 +8,7 @@ import * as table from '../../domain/next-steps/timeline-steps.ts';
 import { troubleOf } from '../../domain/recovery/plan.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import { isWitness } from '../../domain/replicas/replica-state.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
 // Collects what the table in domain/next-steps has to know of a timeline, and writes its answer into the message.
@@ -61,14 +62,21 @@ export function factsOf(context: ReconcileContext, { outcome, verdict, planned }
 }
 
 /** Undefined if safekeepers do not run in pods. */
-export function podRestartOf(
-  { cluster }: ReconcileContext,
-  id: SafekeeperId,
-  needsRestore = true,
-): PodRestart | undefined {
-  if (cluster.spec.source.kind !== 'pods') return undefined;
-  const { pod, refusals } = cluster.repairOutlooks.of(id);
-  return { id, pod, refusals, needsRestore };
+export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsRestore = true): PodRestart | undefined {
+  const { spec, repairOutlooks } = context.cluster;
+  if (spec.source.kind !== 'pods') return undefined;
+  const { pod, refusals, hasPodVolume, mayPause } = repairOutlooks.of(id);
+  const isDiskNeeded = refusals.some(({ reason }) => reason === 'DiskNeeded');
+  const mayStopInPlace = isDiskNeeded && hasPodVolume === true && mayPause === true && hasLasted(context);
+  return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace };
+}
+
+/** Longer than a pod needs to restart and to show its replicas, after which this one might have been allowed to follow. */
+const PATIENCE_MS = 3 * 60_000;
+
+function hasLasted({ status, clock }: ReconcileContext): boolean {
+  const { lastTransitionTime = '' } = findCondition(status.conditions, 'Ready') ?? {};
+  return Math.abs(clock.wallTimeMs() - Date.parse(lastTransitionTime)) >= PATIENCE_MS;
 }
 
 function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {

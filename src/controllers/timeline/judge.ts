@@ -28,7 +28,6 @@ import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
-import { findOutvoted } from '../../domain/replicas/refill.ts';
 import { isDecidable, needsSeeds } from '../../api/rescue.ts';
 
 /** In a larger cluster an object for every idle timeline with unknown members would be too much. */
@@ -160,7 +159,6 @@ function verdictOf(
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
     sealed: sealed.length > 0 ? sealed : undefined,
     broken: broken.length > 0 ? broken : undefined,
-    outvoted: findOutvoted(members, replicas),
     isObsolete: reason === 'TimelineNotFound' || reason === 'Retired' || isDeleted,
     isLeftover: isDeleted && having.length > 0 && (record.memberFacts.isDeletedAtController || isOfMinority),
     isRemarkable,

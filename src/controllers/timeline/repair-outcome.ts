@@ -3,14 +3,10 @@ import { sentence } from '../../base/text.ts';
 import type { Advice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { areMajority } from '../../domain/membership.ts';
-import { allowsWorkByHand, keepPod, restartPod } from '../../domain/next-steps/restart.ts';
+import { allowsWorkByHand, inPlace, keepPod, restartPod } from '../../domain/next-steps/restart.ts';
 import type { RepairCause } from '../../domain/next-steps/timeline-steps.ts';
-import { isConnected } from '../../domain/recovery/fence.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
-import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
-import { findOutvoted } from '../../domain/replicas/refill.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
@@ -69,9 +65,6 @@ export function judgeRepair(
       kind: 'FenceForbidden',
       id,
     });
-  const deadlock = outcome.reason === 'ReplicaHollow' ? findDeadlock(context, planned, id) : undefined;
-  if (deadlock !== undefined)
-    return needsPerson(outcome, 'Its repair and that of another timeline wait for each other.', deadlock);
   if (target !== undefined && mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
   const isDue = outcome.kind === 'Blocked' || outcome.stalled !== undefined;
   return isDue ? { ...outcome, repairCause: { kind: 'LeftToPerson', id } } : outcome;
@@ -82,22 +75,6 @@ function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailu
   const isSealed = outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed';
   const told = isSealed ? blocked('ReplicaSealed', message, 'RestartSafekeeper', outcome.advice) : outcome;
   return { ...told, message, repairCause: { kind: 'RestoreFails', id } };
-}
-
-/** Two repairs that wait for each other, and that could go on if the witnesses had the same WAL. */
-function findDeadlock(
-  { cluster }: ReconcileContext,
-  { members, replicas }: Planned,
-  hollow: SafekeeperId,
-): RepairCause | undefined {
-  const isHeld = (id: SafekeeperId) =>
-    cluster.repairOutlooks.of(id).obstacles.some(({ reason }) => reason === 'Needed');
-  const witnesses = witnessesOf(replicas);
-  const ids = witnesses.map(({ id }) => id);
-  if (members === undefined || !isHeld(hollow) || !ids.some(isHeld) || !areMajority(ids, members.sets))
-    return undefined;
-  if (witnesses.some(isConnected) || findOutvoted(members, replicas) !== undefined) return undefined;
-  return { kind: 'RepairsWait', id: hollow, witnesses: ids, others: members.all.filter((id) => !ids.includes(id)) };
 }
 
 /**
@@ -164,20 +141,19 @@ export function byPerson(
 
 /**
  * What has to happen before a person may stop these safekeepers for work by hand. During a rescue, commits may pause,
- * but no disk may be lost. If a pod's disk would be deleted with it and is needed until the rescue ends, `inPlace` says
- * how to do the work in the same pod.
+ * but no disk may be lost. If a pod's disk would be deleted with it and is needed until the rescue ends, `work` says
+ * what to do in the same pod.
  */
 export function beforeStop(
   { cluster }: ReconcileContext,
   ids: readonly SafekeeperId[],
-  inPlace: string,
+  work: string,
 ): Advice | undefined {
   for (const { pod, refusals } of ids.map((id) => cluster.repairOutlooks.of(id))) {
     const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
     if (pod === undefined || refusal === undefined) continue;
     const advice = keepPod(pod, refusal);
-    const way = `If that lasts, keep the pod and ${inPlace}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
-    return refusal.isPassing ? { text: `${advice.text}. ${way}` } : advice;
+    return refusal.isPassing ? { text: `${advice.text}. If that lasts, ${inPlace(work)}` } : advice;
   }
   return undefined;
 }

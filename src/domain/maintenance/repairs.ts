@@ -188,7 +188,7 @@ function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
 
 /**
  * Whether no commit can be lost while a sound member is away. A sealed or corrupt replica does not vote, and a damaged one
- * votes with its true position. A hollow one could elect a leader that lacks commits, unless it is outvoted.
+ * votes with its true position. A hollow one could elect a leader that lacks commits.
  */
 function mayPause(
   { verdict, isStale }: JudgedTimeline,
@@ -197,10 +197,7 @@ function mayPause(
 ): boolean {
   if (isStale || verdict?.sets.length !== 1) return false;
   const isHarmless = (id: SafekeeperId) =>
-    (gone.includes(id) && !isUp(id)) ||
-    verdict.sealed?.includes(id) === true ||
-    verdict.broken?.includes(id) === true ||
-    verdict.outvoted?.includes(id) === true;
+    (gone.includes(id) && !isUp(id)) || verdict.sealed?.includes(id) === true || verdict.broken?.includes(id) === true;
   return verdict.sets.flat().every((id) => (soundMembers(verdict).includes(id) && isUp(id)) || isHarmless(id));
 }
 

@@ -28,8 +28,6 @@ export interface TimelineVerdict {
   readonly sealed?: Ids | undefined;
   /** Members whose replica is corrupt or damaged. */
   readonly broken?: Ids | undefined;
-  /** Hollow replicas that would lose any election; see `findOutvoted`. */
-  readonly outvoted?: Ids | undefined;
   /** Whether the timeline was deleted or never existed, so that it needs no safekeeper. */
   readonly isObsolete: boolean;
   /** Whether the timeline is certainly deleted: the storage controller has said so, or only a minority still has it. */

@@ -20,6 +20,40 @@ export interface PodRestart {
   readonly refusals: readonly Refusal[];
   /** False if a plain restart helps. */
   readonly needsRestore: boolean;
+  /** Set if its restart waits for another timeline in trouble, and no other pod may be restarted either. */
+  readonly deadlock?: Deadlock | undefined;
+  /** Whether its container may stop for a moment, and the pod has long had to stay because its data would go with it. */
+  readonly mayStopInPlace?: boolean | undefined;
+}
+
+export interface Deadlock {
+  /** Why `repair --all` would refuse. */
+  readonly refusalOfAll: Refusal | undefined;
+}
+
+/** The way out of restarts that wait for each other. Undefined while something that ends by itself prevents it. */
+export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
+  if (refusalOfAll === undefined)
+    return {
+      text: 'Restart all pods together. They keep their volumes, and commits pause on every timeline until they are back',
+      action: { kind: 'RepairAll' },
+    };
+  const { isPassing, message, advice } = refusalOfAll;
+  return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
+}
+
+export function repairInPlace({ id }: PodRestart): Advice {
+  return {
+    text:
+      `Its data would be deleted with its pod, and other timelines need that data. So stop this timeline's compute until safekeeper ${id} has its copy. ` +
+      `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
+    note: 'Commits of other timelines may pause while it is stopped.',
+  };
+}
+
+/** For a pod without a persistent volume. */
+export function inPlace(work: string): string {
+  return `keep the pod and ${work}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
 }
 
 /** Advises, with `text`, to restart the pod if that is allowed. Otherwise it says what has to happen first. */

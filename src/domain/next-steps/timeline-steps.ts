@@ -1,10 +1,9 @@
-import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
-import { type PodRestart, type Refusal, restartPod } from './restart.ts';
+import { type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
 import { marked } from './way.ts';
 
 // The table that says what a person should do about one timeline.
@@ -26,12 +25,6 @@ export type RepairCause = { readonly id: SafekeeperId } & (
     }
   /** The operator may not restart the pod. */
   | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }
-  /** This repair and that of another timeline wait for each other. `others` are the members that are no witnesses. */
-  | {
-      readonly kind: 'RepairsWait';
-      readonly witnesses: readonly SafekeeperId[];
-      readonly others: readonly SafekeeperId[];
-    }
 );
 
 /** The object whose spec decides a recovery setting. */
@@ -84,7 +77,8 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
-  LevelWitnesses: ({ repair }) => repair?.kind === 'RepairsWait' && levelWitnesses(repair),
+  RepairInPlace: ({ restart }) => restart?.mayStopInPlace === true && repairInPlace(restart),
+  RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
   // An obstacle that also keeps a person from restarting the pod.
   RemoveObstacle: ({ repair, restart }) =>
     repair?.kind === 'RestartBlocked' &&
@@ -159,20 +153,6 @@ function allowFence({ owners }: TimelineTrouble): Advice {
 
 export function setRecovery(owner: SettingOwner | undefined, field: 'mode' | 'fencing', value: string): Action {
   return { kind: owner === 'Timeline' ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
-}
-
-/**
- * If the witnesses have the same WAL, they outvote the hollow replica, so one of them can restart for the other timeline.
- * Only a compute can bring them to the same WAL. But an ordinary one could be elected by the hollow replica and the
- * lagging witness, so it must not reach the hollow one. Leaving that out of its list would lower its quorum, hence the
- * closed port.
- */
-function levelWitnesses({ witnesses, others }: Extract<RepairCause, { kind: 'RepairsWait' }>): Advice {
-  return {
-    text:
-      `Start a compute whose neon.safekeepers has a closed port for ${nameAll('safekeeper', others)}: without that, a compute could drop commits. ` +
-      `Stop it when ${nameAll('safekeeper', witnesses)} have the same WAL, and put the port back`,
-  };
 }
 
 function readLog({ restart, byHand }: TimelineTrouble, text: string, container?: string): Advice {

@@ -1,6 +1,5 @@
 import { type Fence, isConnected } from '../recovery/fence.ts';
 import { interruption } from '../recovery/interruption.ts';
-import { compareLogEnds } from '../log-position.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import { blocked, type Plan, type PlanInput, type Refill } from '../recovery/plan.ts';
@@ -91,21 +90,6 @@ export function planRefill(
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
   return { kind: 'Fence', refill };
-}
-
-/**
- * Hollow replicas whose vote cannot lose a commit while one witness is away: every majority has another witness, which
- * has the same log and wins the election. Undefined while a compute is connected, which could still count their old
- * acknowledgements.
- */
-export function findOutvoted(members: Members | undefined, replicas: readonly Replica[]): Replica['id'][] | undefined {
-  const hollow = replicas.filter(({ state }) => state === 'Hollow');
-  if (hollow.length === 0 || members === undefined) return undefined;
-  const witnesses = witnessesOf(replicas);
-  const best = witnesses[0]?.status;
-  if (best === undefined || !hasWitnessBound(members, witnesses) || witnesses.some(isConnected)) return undefined;
-  if (witnesses.some(({ status }) => status.term !== best.term || compareLogEnds(status, best) !== 0)) return undefined;
-  return hollow.flatMap(({ id, status }) => (status !== undefined && compareLogEnds(status, best) < 0 ? id : []));
 }
 
 /**

@@ -5,7 +5,7 @@ import { hasAdvisedBranch } from './branches.ts';
 import { copySurvivor, uploadBeforeCopy } from './copy-survivor.ts';
 import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
 import { presentOf } from './present.ts';
-import { awaitsCompute, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
+import { awaitsCompute, isOverlong, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
 import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
 import { isRelay } from './seed.ts';
 import type { RescueStep } from './steps.ts';
@@ -133,5 +133,9 @@ function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | 
 function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const refusal =
     step?.kind === 'Refuse' ? step.refusal : step?.kind === 'AppendRecord' ? 'NoPreviousRecord' : undefined;
-  return isGivenUp(input, rescue.id, refusal) ? retire(input, rescue, refusal) : undefined;
+  const { decision, timeline, pageserver } = input;
+  const isOrdered =
+    (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(timeline, pageserver);
+  const isLastResort = isOrdered && isOverlong(input, rescue);
+  return isLastResort || isGivenUp(input, rescue.id, refusal) ? retire(input, rescue, refusal) : undefined;
 }

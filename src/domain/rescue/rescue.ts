@@ -191,3 +191,11 @@ export function mayCancel(rescue: Rescue): boolean {
 export function msInPhase({ wallTimeMs }: { readonly wallTimeMs: number }, { sinceMs }: Rescue): number {
   return Math.abs(wallTimeMs - sinceMs);
 }
+
+/** The limit for a whole rescue, which may keep going back to earlier phases. */
+const RESCUE_MS_MAX = 15 * 60_000;
+
+/** Whether the rescue has lasted so long that a person may give the timeline up for a branch. */
+export function isOverlong({ wallTimeMs }: { readonly wallTimeMs: number }, rescue: Rescue): boolean {
+  return isUnderWay(rescue) && Math.abs(wallTimeMs - rescue.startedMs) >= RESCUE_MS_MAX;
+}

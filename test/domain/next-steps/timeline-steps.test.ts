@@ -25,11 +25,15 @@ const REPAIRS = {
   RestartPaused: {},
   RestartDue: {},
   RestartBlocked: { obstacle: NO_RESTORE },
-  RepairsWait: { witnesses: ids(1, 2), others: [id] },
 } satisfies Record<RepairCause['kind'], object>;
 const RESTARTS: PodRestart[] = [[], [NEEDED], [NO_RESTORE], [NO_RESTORE, NEEDED]].flatMap((refusals) =>
   [true, false].map((needsRestore) => ({ id, pod: 'sk-3', refusals, needsRestore })),
 );
+const HELD = { id, pod: 'sk-3', refusals: [NEEDED], needsRestore: true };
+RESTARTS.push(...[undefined, NEEDED, NO_RESTORE].map((refusalOfAll) => ({ ...HELD, deadlock: { refusalOfAll } })), {
+  ...HELD,
+  mayStopInPlace: true,
+});
 
 /** Each part of a trouble, with its values. */
 const PARTS: Partial<TimelineTrouble>[][] = [
@@ -75,6 +79,11 @@ test.each<[string, (each: Case) => unknown, (each: Case) => unknown]>([
     ({ restart }) => restart?.refusals.length === 0,
   ],
   [
+    'all pods are restarted only if no single one may be, and the gate has no objection',
+    ({ advice }) => advice?.action?.kind === 'RepairAll',
+    ({ restart }) => restart?.deadlock !== undefined && restart.deadlock.refusalOfAll === undefined,
+  ],
+  [
     'a pod is deleted only if it merely lacks restore, and does not need it',
     ({ advice }) => advice?.action?.kind === 'DeletePod',
     ({ restart }) => restart?.needsRestore === false && restart.refusals.every((each) => each === NO_RESTORE),
@@ -96,7 +105,8 @@ test.each<[string, (each: Case) => unknown, (each: Case) => unknown]>([
   ],
   [
     'a restart that the operator is about to do is no step',
-    ({ repair, reason }) => repair?.kind === 'RestartDue' && reason === 'ReplicaHollow',
+    ({ repair, reason, restart }) =>
+      repair?.kind === 'RestartDue' && reason === 'ReplicaHollow' && !restart?.deadlock && !restart?.mayStopInPlace,
     ({ advice }) => advice === undefined,
   ],
   [

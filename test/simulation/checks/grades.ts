@@ -28,7 +28,11 @@ const DEAD_ENDS = new Set([
 ]);
 
 /** The trouble ends, but there was a better way. */
-const SECOND_BEST = new Set(['an incident takes too much advice', 'a rescue leaves WAL that its plan has named']);
+const SECOND_BEST = new Set([
+  'an incident takes too much advice',
+  'a rescue leaves WAL that its plan has named',
+  'a rescue ends in its last resort',
+]);
 
 /** A new check counts as harm until somebody has graded it. */
 export function gradeOf(kind: string): Grade {

@@ -1,4 +1,4 @@
-import { compareLogs, lastTermOf } from '../neon/log.ts';
+import { lastTermOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -17,7 +17,6 @@ import {
   isUnderWay,
   rescueOf,
   revenantsOf,
-  witnessesOf,
 } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
@@ -110,11 +109,9 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
-      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt, damaged or outvoted replicas.
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
       const isHarmless = (other: number) =>
-        this.isGoneForRescue(other) ||
-        votesHonestlyOrNever(world.neon.safekeeper(other), timeline) ||
-        isOutvoted(world, timeline, other);
+        this.isGoneForRescue(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
       if ((isRepair || isAdvisedRepair) && lacking.every(isHarmless)) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
@@ -273,18 +270,6 @@ function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): 
     (setup.generations === 'Everywhere' || !isMajority(timeline.members, isOpen)) &&
     !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
   );
-}
-
-/** Every election that it takes part in is won by a log with all commits. */
-function isOutvoted(world: World, timeline: Timeline, id: number): boolean {
-  const logOf = (each: number) => world.neon.safekeeper(each).replica(timeline)?.log;
-  const own = logOf(id);
-  if (own === undefined || !world.neon.isReachable(id)) return false;
-  const witnesses = witnessesOf(world, timeline);
-  if (isMajority(timeline.members, (each) => !witnesses.includes(each))) return false;
-  return witnesses
-    .map((each) => logOf(each)!)
-    .every((log) => timeline.heldIn(log) >= timeline.acknowledged.end && compareLogs(own, log) < 0);
 }
 
 function votesHonestlyOrNever(safekeeper: Safekeeper, timeline: Timeline): boolean {

@@ -70,7 +70,12 @@ export class RescueChecks {
         ? rescueOf(world, timeline)?.phase === 'Retired'
         : isDead && this.areAllDeadRetired();
       if (isRetired && !isDead && !timeline.isGivenUp && !this.isCutOffByGap(timeline))
-        yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
+        yield {
+          kind: hasNotEnded(rescueOf(world, timeline))
+            ? 'a rescue ends in its last resort'
+            : 'a sound timeline is retired',
+          detail: resources.describe(timeline),
+        };
       timeline.isGivenUp = isRetired;
       const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
       const isSeen = (each: Timeline) =>
@@ -232,4 +237,11 @@ export class RescueChecks {
     timeline.seededAt = replica ? 0 : kept.end;
     for (const promise of timeline.promises.values()) promise.term = 0;
   }
+}
+
+/** Whether a person has retired the timeline because its rescue had lasted for 15 minutes. */
+function hasNotEnded(entry: RescueEntry | undefined): boolean {
+  return (
+    entry?.refusal === undefined && Date.parse(entry?.since ?? '') - Date.parse(entry?.startedAt ?? '') >= 15 * 60_000
+  );
 }

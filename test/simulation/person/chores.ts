@@ -91,6 +91,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartContainer(each)),
     ),
   },
+  'stops the compute for the copy': {
+    words: /stop this timeline's compute until safekeeper \d+ has its copy/,
+    applies: (_world, { timeline }) => timeline?.compute !== undefined,
+    perform: (_world, { timeline }) => (timeline!.compute = undefined),
+  },
   'deletes what is left': {
     words: /DELETE \/v1\/tenant\/\w+\/timeline\/\w+/,
     applies: (_world, { timeline }) => timeline?.isDeleted === true,
@@ -131,22 +136,6 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     // Outside of pods there is no command for that log, which names the order.
     applies: ({ setup }) => setup.source === 'List',
     ...forEach((world, each) => world.orderStart(each)),
-  },
-  'runs a compute that does not reach all': {
-    words: /Start a compute whose neon.safekeepers has a closed port for [^:]+/,
-    applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
-    async perform(world, { safekeepers, timeline }) {
-      world.neon.startCompute(timeline!);
-      const { compute } = timeline!;
-      if (compute === undefined) return;
-      compute.cutOffFrom = safekeepers.map(({ id }) => id);
-      await world.within(60, () => compute.leader !== undefined);
-      await world.pass(3);
-      // A shutdown sends the rest.
-      compute.uncommittedMax = 0;
-      await world.pass(3);
-      timeline!.compute = undefined;
-    },
   },
   'starts a compute': {
     words: /no compute is connected. Start one/,

@@ -1,4 +1,5 @@
 import type { AdviceChecks } from '../checks/advice.ts';
+import { isUnderWay, rescueOf } from '../checks/truth.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { World } from '../world.ts';
 import { flawOf, onlyReads, runCommand } from './commands.ts';
@@ -14,6 +15,8 @@ const PATIENCE_S = 20;
 const RELUCTANCE_S = 90;
 /** and for so long without any advice: more than the longest backoff and a recovery after it. */
 const DESPAIR_S = 480;
+/** A rescue that is under way offers its last resort after 15 minutes. */
+const RESCUE_DESPAIR_S = 15 * 60 + RELUCTANCE_S + 120;
 const ATTEMPTS_MAX = 3;
 /** Values that only the owner can know. A chore stands for each such command. */
 const OWNERS_VALUES = /"members":\[|\/\/PAGESERVER:|\/id=ID$/;
@@ -69,7 +72,7 @@ export class Person {
         await this.follow(piece, ' --timeout 2m');
         shownSinceS.clear();
         actedAtS = this.nowS;
-      } else if (this.nowS - actedAtS > DESPAIR_S) {
+      } else if (this.nowS - actedAtS > (this.isRescueUnderWay ? RESCUE_DESPAIR_S : DESPAIR_S)) {
         this.checks.ofDeadEnd(pieces, `${status.text}${this.last.text}`);
         return false;
       }
@@ -162,6 +165,10 @@ export class Person {
 
   private run(line: string): Promise<Result> {
     return runCommand(this.world, this.terminal, line, (text) => this.checks.noteWarning(text));
+  }
+
+  private get isRescueUnderWay(): boolean {
+    return this.world.neon.liveTimelines.some((each) => isUnderWay(rescueOf(this.world, each)));
   }
 
   private get nowS(): number {

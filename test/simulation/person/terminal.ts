@@ -68,8 +68,10 @@ export class Terminal {
     using _connection = useConnection(this.connection);
     using _process = replaceInProcess({ stdin: input, stdout: output, stderr: output, env: {} });
     this.isBusy = true;
+    this.world.command = [...argv];
     const code = await runLoadedPlugin(kubectlProgram(), [...argv, ...shellWordsOf(CONTEXT)]);
     this.isBusy = false;
+    this.world.command = [];
     process.exitCode = undefined;
     for (const [call] of text.matchAll(KUBECTL_CALL)) if (call.split(CONTEXT).length !== 2) this.onStray?.(call);
     return { code, text: text.replaceAll(CONTEXT, '') };

@@ -10,6 +10,7 @@ import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan
 import {
   acceptanceOf,
   awaitsCompute,
+  isOverlong,
   isUnderWay,
   msInPhase,
   type Rescue,
@@ -18,7 +19,8 @@ import {
 import { baselineAfter } from '../../../domain/rescue/rescued-baseline.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
-import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+import { stepOfLateRescue } from '../../../domain/next-steps/late-rescue.ts';
+import { createBranch, withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
 import { commandOf } from '../../../domain/advice.ts';
 import { adviseRescue } from '../../../domain/recovery/quorum-lost.ts';
 import { addressOf } from '../advise.ts';
@@ -49,8 +51,6 @@ const POLL_MS_EACH = 20;
 const RESTART_POLL_MS_EACH = 100;
 /** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
 const PHASE_MS_MAX = 3 * 60_000;
-/** The same limit for a whole rescue, which may keep going back to earlier phases. */
-const RESCUE_MS_MAX = 15 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
 
@@ -93,7 +93,7 @@ export function inProgress(
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
-  const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, step, doing) : undefined;
+  const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, input, { step, rescue }, doing) : undefined;
   const problem = obstacle ?? late;
   const plan: Plan = {
     kind: 'Wait',
@@ -211,8 +211,7 @@ function awaitedRestart({ cluster }: Observed, step: RescueStep): SafekeeperId |
 }
 
 function isOverdue(input: RescueInput, rescue: Rescue): boolean {
-  const ageMs = Math.abs(input.wallTimeMs - rescue.startedMs);
-  return isUnderWay(rescue) && (msInPhase(input, rescue) >= PHASE_MS_MAX || ageMs >= RESCUE_MS_MAX);
+  return isOverlong(input, rescue) || (isUnderWay(rescue) && msInPhase(input, rescue) >= PHASE_MS_MAX);
 }
 
 /** Whether other rescues should hold their restarts for this one. A branch that waits for its ancestor must not delay that ancestor. */
@@ -231,16 +230,21 @@ function describeProblem(
   return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
 }
 
-function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
-  if (step.kind === 'Wait' && step.id !== undefined && !observed.cluster.safekeepers.has(step.id))
-    return { problem: `${doing}, which is no longer in the cluster. Add it again.` };
-  const [blocker] = step.kind === 'Restart' ? observed.cluster.repairOutlooks.of(step.id).obstacles : [];
-  if (blocker === undefined) return { problem: `${doing}, which takes long.` };
-  const { text, action } = blocker.advice;
-  return {
-    problem: `${doing}, which the operator does not do because ${blocker.message}. ${text}.`,
-    action,
-  };
+function describeLate(observed: Observed, input: RescueInput, { step, rescue }: Shown, doing: string): Obstacle {
+  const { safekeepers, repairOutlooks } = observed.cluster;
+  const { pageserver } = input;
+  const restarted = step.kind === 'Restart' ? step.id : undefined;
+  const { text, action } = stepOfLateRescue({
+    doing,
+    lacksMember: step.kind === 'Wait' && step.id !== undefined && !safekeepers.has(step.id),
+    obstacle: restarted === undefined ? undefined : repairOutlooks.of(restarted).obstacles[0],
+    deadlock: restarted === undefined ? undefined : repairOutlooks.deadlockOf(restarted),
+    branch:
+      isOverlong(input, rescue) && pageserver.kind === 'Position'
+        ? { action: createBranch(observed, input), lsn: pageserver.lowestLsn }
+        : undefined,
+  });
+  return { problem: `${text}.`, action };
 }
 
 function stored(observed: Observed, { refusal, problem, action }: Obstacle) {

@@ -129,7 +129,8 @@ function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: 
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
-  return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
+  const why = refusal === undefined ? 'Its rescue did not end' : `It cannot go on under its id (${refusal})`;
+  return `${why}. Its data stays on the pageserver for its branches.`;
 }
 
 const MOVE_IN_PLACE = 'move the directory while only its container is stopped';
@@ -280,7 +281,7 @@ function describePhase(rescue: Rescue): string {
   }
 }
 
-function createBranch(observed: Observed, { pageserver }: RescueInput): Action {
+export function createBranch(observed: Observed, { pageserver }: RescueInput): Action {
   const { timelineId } = observed.timeline;
   const at = pageserver.kind === 'Position' ? formatLsn(pageserver.lowestLsn) : 'LSN';
   const id = pageserver.kind === 'Position' ? advisedBranchOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
