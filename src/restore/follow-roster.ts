@@ -50,6 +50,7 @@ interface Options extends FollowRosterOptions {
 }
 
 const POLL_MS = 250;
+const PEER_CHANGES_MAX = 8;
 const PROBE_TIMEOUT_MS = 2_000;
 /** With these a replica that must not vote may still be in its place. */
 const DISK_REASONS: ReadonlySet<string | undefined> = new Set(['DiskFailed', 'DiskFull']);
@@ -77,15 +78,26 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
   }
 }
 
-/** Only a failing disk keeps the safekeeper from starting. Without its peers the disk is still checked. */
-async function checkUsedDisk(options: Options, count: number, signal: AbortSignal): Promise<RestoreResult> {
+/**
+ * Only a failing disk keeps the safekeeper from starting. Without its peers the disk is still checked. A seed needs the answers of
+ * all peers, and those that the rescue has restarted too get their addresses later. So with seeds it follows the roster.
+ */
+async function checkUsedDisk(
+  options: Options,
+  count: number,
+  signal: AbortSignal,
+  changes = 0,
+): Promise<RestoreResult> {
   const { plan, roster } = await awaitPlan(options, true, signal);
   if (plan.kind !== 'Restore') options.log.warn({ why: plan.why }, 'the disk is checked without its peers');
   const placement = await place(options, roster);
   const alone = { options: { ...placement.options, peerUrls: [], repair: [] }, connection: undefined };
+  const hasSeeds = roster?.acceptedLosses?.some(({ seed }) => seed !== undefined) === true;
   for (const each of plan.kind === 'Restore' ? [placement, alone] : [alone]) {
     try {
-      return await options.restore(each, signal);
+      if (each === alone || !hasSeeds || changes >= PEER_CHANGES_MAX) return await options.restore(each, signal);
+      const result = await restoreUntilChange(options, roster, signal, true);
+      return result ?? (await checkUsedDisk(options, count, signal, changes + 1));
     } catch (error) {
       const reason = error instanceof Failure ? error.reason : undefined;
       if (signal.aborted || DISK_REASONS.has(reason)) throw error;
@@ -153,7 +165,7 @@ async function probe(http: HttpClient, peer: RosterPeer, isNew: boolean, stop: A
 }
 
 /** Undefined when the roster changed first. Timelines that are restored by then stay. */
-async function restoreUntilChange(options: Options, roster: Roster | undefined, stop: AbortSignal) {
+async function restoreUntilChange(options: Options, roster: Roster | undefined, stop: AbortSignal, isUsed = false) {
   const ended = new AbortController();
   // A pod that is being added is no reason to begin a long copy again.
   const significant = (each: Roster | undefined) => [
@@ -172,7 +184,8 @@ async function restoreUntilChange(options: Options, roster: Roster | undefined, 
   try {
     const result = await options.restore(await place(options, roster), AbortSignal.any([stop, ended.signal]));
     const isCut = result.kind === 'Done' && result.summary.stopped !== undefined && result.summary.starts === undefined;
-    return isCut && ended.signal.aborted ? undefined : result;
+    // On a used disk an interrupted run may have skipped the seals, whatever its summary says.
+    return (isCut || isUsed) && ended.signal.aborted ? undefined : result;
   } catch (error) {
     if (ended.signal.aborted) return undefined;
     throw error;

@@ -37,6 +37,8 @@ type Act = Extract<OwnDecision, { kind: 'Act' }>;
 const PLANTED = { donor: undefined, setAside: undefined };
 const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
+/** A rescue may restart several pods together. They start some seconds apart, and each needs the answers of the others. */
+const SEED_PATIENCE = { askAgainMs: 500, timeoutMsMin: 15_000 };
 /** With these nothing, or only little, can be written, so that other timelines would fail, too. */
 const DISK_REASONS: ReadonlySet<string> = new Set(['DiskFull', 'DiskFailed']);
 
@@ -155,7 +157,8 @@ export class TimelineRestore implements AsyncDisposable {
       await this.recovery.read(signal),
       told.positions().baseline,
     );
-    if (objection?.isFinal === false) return this.waitForAnswers(`The rescue waits: ${objection.message}.`);
+    if (objection?.isFinal === false)
+      return this.waitForAnswers(`The rescue waits: ${objection.message}.`, SEED_PATIENCE);
     if (objection !== undefined) {
       log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
       return undefined;
@@ -289,13 +292,16 @@ export class TimelineRestore implements AsyncDisposable {
   }
 
   /** Waits for peers that may know more. If they do not respond in time, the replica is not reported as intact. */
-  private waitForAnswers(message: string): Step {
+  private waitForAnswers(
+    message: string,
+    { askAgainMs, timeoutMsMin } = { askAgainMs: ASK_AGAIN_MS, timeoutMsMin: 0 },
+  ): Step {
     const { clock, unknownTimeoutMs } = this.context;
     this.unansweredSinceMs ??= clock.monotonicMs();
-    if (clock.monotonicMs() - this.unansweredSinceMs >= unknownTimeoutMs) {
+    if (clock.monotonicMs() - this.unansweredSinceMs >= Math.max(unknownTimeoutMs, timeoutMsMin)) {
       return ended({ kind: 'Refused', reason: 'WaitingForWitnesses', message });
     }
-    return this.later(ASK_AGAIN_MS, 'WaitingForWitnesses', message);
+    return this.later(askAgainMs, 'WaitingForWitnesses', message);
   }
 
   /** The part of this copy that is on the disk already counts as free. */
