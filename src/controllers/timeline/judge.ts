@@ -67,6 +67,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
     rescue: rescuing?.stage,
     ...offeredRescue(observed, acted),
     seed: rescuing?.seed,
+    seedsOn: rescuing?.seedsOn,
     gone: rescuing?.stage && observed.rescue?.absent,
   };
   record.judge(verdict, observed.readAtMs);

@@ -84,6 +84,8 @@ export interface Rescuing {
   readonly restarting?: SafekeeperId | undefined;
   /** The seed for the safekeeper that is to be restarted. */
   readonly seed?: Seed | undefined;
+  /** The members that may get that seed in any order. */
+  readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** A new baseline, which replaces all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;
   /** Why the timeline was given up, if it was. */

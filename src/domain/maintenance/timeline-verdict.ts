@@ -56,6 +56,8 @@ export interface TimelineVerdict {
   readonly decisionInForce?: string | undefined;
   /** The seed that the repair plants in place of the replica. Undefined if it makes a copy. */
   readonly seed?: Seed | undefined;
+  /** The members that still lack that seed, if they may get it in any order. */
+  readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
   /** For a branch: the id of the ancestor's rescue that gave up its branch point. */
   readonly lostWith?: string | undefined;

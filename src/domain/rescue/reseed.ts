@@ -136,8 +136,21 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
     );
   }
   const [planting] = [first, ...present].flatMap((member) => plant(scene, member) ?? []);
+  if (planting?.kind === 'Restart' && planting.id !== first.id) return { ...planting, ...inAnyOrder(scene) };
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
+
+/** The members that lack a seed, if their order does not matter: none has a replica, or a seal that may hide later WAL. */
+function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
+  const { input, rescue, present } = scene;
+  const lacking = present.filter((member) => plant(scene, member) !== undefined);
+  const hasNothing = (member: Present) =>
+    plant(scene, member)?.kind === 'Restart' &&
+    member.status === undefined &&
+    (input.quarantined?.get(member.id) ?? INVALID_LSN) <= rescue.lsn &&
+    input.uninspected?.includes(member.id) !== true;
+  return lacking.length > 1 && lacking.every(hasNothing) ? { seedsOn: lacking.map(({ id }) => id) } : {};
+}
 
 /** Wraps each of these phases. Its step is taken only if the pageserver and all members have responded, and the plan is still the best. */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {

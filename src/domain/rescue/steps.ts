@@ -40,7 +40,13 @@ export type RescueStep =
   /** The ordinary plan copies the survivor. */
   | { readonly kind: 'Copy' }
   /** Restarts the pod. Its `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
-  | { readonly kind: 'Restart'; readonly id: SafekeeperId; readonly seed: Seed | undefined }
+  | {
+      readonly kind: 'Restart';
+      readonly id: SafekeeperId;
+      readonly seed: Seed | undefined;
+      /** All members that still lack this seed, `id` included. Set only if they may get it in any order. */
+      readonly seedsOn?: readonly SafekeeperId[];
+    }
   /** The plan has promised to look for partial segments, and this member cannot. A person has to give them up. */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
   /** A person has to move the replica's directory away, because no `restore` can. */

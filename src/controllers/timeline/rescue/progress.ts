@@ -112,6 +112,7 @@ export function inProgress(
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
+      seedsOn: step.kind === 'Restart' ? step.seedsOn : undefined,
       baseline: isSamePhase ? undefined : newBaseline(ordinary, input, rescue),
     },
   };
