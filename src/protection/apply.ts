@@ -7,7 +7,7 @@ import type { Plan } from './plan.ts';
 import { entryOf, isServing } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
 import { FALLBACK_RECHECK_MS, Recent } from './recent.ts';
-import { type ReplaceOptions, replacePod } from './replace-pod.ts';
+import { type ReplaceOptions, replacePods } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import type { Watches } from './watches.ts';
@@ -22,7 +22,7 @@ export interface Applied {
   /** The message with which an admission policy has refused the budget. */
   readonly budgetRefusal: string | undefined;
   readonly registrations: Registrations | 'Kept';
-  readonly restart: PodEvent | undefined;
+  readonly restarts: readonly PodEvent[];
 }
 
 const READ_AGE_MS_MAX = 3_000;
@@ -63,28 +63,19 @@ export class Applier {
     const isDue =
       restart !== undefined && restart.heldBy === undefined && (isLocked || restart.cause === 'RemoveRestore');
     if (!isDue) this.readsSinceMs = undefined;
-    const isReplaced =
-      isDue &&
-      cluster !== undefined &&
-      this.areReadsFresh(observed, restart.pod, cluster) &&
-      (await attempt(round, `replace pod ${restart.pod.metadata.name}`, () =>
-        replacePod(this.options, round, observed, restart, cluster),
-      )) === true;
+    const removed =
+      isDue && cluster !== undefined && this.areReadsFresh(observed, restart.pod, cluster)
+        ? await replacePods(this.options, round, observed, restart, cluster)
+        : [];
     const hasBudget = written === true ? plan.budget !== 'Remove' : own !== undefined;
     return {
       budget: hasBudget ? budgetName(observed.name) : undefined,
       hasWrittenBudget: written !== false,
       budgetRefusal,
       registrations,
-      restart: isReplaced
-        ? podEvent(
-            observed,
-            restart.pod,
-            restart.kind === 'Evict' ? 'Evicted' : 'Deleted',
-            restart.cause,
-            clock.wallTimeMs(),
-          )
-        : undefined,
+      restarts: removed.map(({ pod, kind, cause }) =>
+        podEvent(observed, pod, kind === 'Evict' ? 'Evicted' : 'Deleted', cause, clock.wallTimeMs()),
+      ),
     };
   }
 

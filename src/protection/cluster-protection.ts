@@ -104,7 +104,10 @@ export class ClusterProtection {
       cluster,
     );
     const protection = {
-      ...this.reporter.report(round, observed, planned, { ...applied, restart: applied.restart ?? nodes.removal }),
+      ...this.reporter.report(round, observed, planned, {
+        ...applied,
+        restarts: [...applied.restarts, ...(nodes.removal === undefined ? [] : [nodes.removal])],
+      }),
       injection: injectionOf(observed, this.options.webhook?.service.name),
       ...nodes.protection,
     };

@@ -40,7 +40,7 @@ export interface Plan {
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
   /** Why `repair --all` would refuse. */
   readonly refusalOfAll: Blocker | undefined;
-  /** At most one pod is restarted. */
+  /** One pod is restarted at a time, except by a rescue. */
   readonly restart: Restart | undefined;
 }
 

@@ -1,4 +1,5 @@
 import { CLUSTER_RESOURCE } from '../api/names.ts';
+import type { Identity } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { hasSameSettings } from '../api/up-to-date.ts';
 import type { Clock } from '../base/clock.ts';
@@ -8,14 +9,16 @@ import { KubeApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { keyOf } from '../kube/object.ts';
 import { blockersOf } from './disruptions/gate.ts';
+import { RESCUING } from './disruptions/repair-plan.ts';
+import { companionsOf } from './disruptions/rescue-group.ts';
 import type { Restart } from './disruptions/restart.ts';
-import { takeTurn } from './disruptions/turn.ts';
+import { takeTurnFor } from './disruptions/turn.ts';
 import type { Evidence } from './findings/evidence.ts';
 import { idOf, isServing, neededIds } from './pods/cluster-view.ts';
-import { isTerminating, PODS } from './pods/pod.ts';
+import { isTerminating, type Pod, PODS } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
 import { readSites } from './proofs/site.ts';
-import type { Round } from './round.ts';
+import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 
 export interface ReplaceOptions {
@@ -26,18 +29,24 @@ export interface ReplaceOptions {
 }
 
 /**
- * Evicts or deletes a pod for a restart, and returns whether it has. New volumes have their own steps, in
- * nodes/new-disk-steps.ts.
+ * Evicts or deletes the pod of a restart, and the pods that a rescue restarts with it. Returns what it has done. New volumes
+ * have their own steps, in nodes/new-disk-steps.ts.
  */
-export async function replacePod(
+export async function replacePods(
   options: ReplaceOptions,
   round: Round,
   view: Evidence,
   restart: Restart,
   cluster: ScannedCluster,
-): Promise<boolean> {
-  const pod = await confirm(options, round, view, restart, cluster);
-  return pod !== undefined && options.isLeading() && (await remove(options, round, { ...restart, pod }));
+): Promise<Restart[]> {
+  const removed: Restart[] = [];
+  await attempt(round, `replace pod ${restart.pod.metadata.name}`, async () => {
+    for (const pod of await confirm(options, round, view, restart, cluster)) {
+      if (!options.isLeading() || !(await remove(options, round, { ...restart, pod }))) return;
+      removed.push({ ...restart, pod });
+    }
+  });
+  return removed;
 }
 
 async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod }: Restart): Promise<boolean> {
@@ -56,31 +65,42 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
 
 /**
  * Asks the gate once more, with the newest facts: a drain may have taken another pod before the budget closed, a node
- * may have been cordoned, and a scan may be ahead of the status. Returns the pod as it is now, if it may still be
- * removed.
+ * may have been cordoned, and a scan may be ahead of the status. Returns the pods that may be removed, as they are
+ * now. The restart's own pod is the first.
  */
 async function confirm(
   { client, clock }: ReplaceOptions,
   { object, signal }: Round,
   view: Evidence,
-  { pod, purpose }: Restart,
+  { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
-) {
+): Promise<Pod[]> {
   // The repair and `withheld` must be stored first: the webhook reads them, and the stored repair makes two operators
   // agree on one.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
-  if (!hasSameSettings(object, stored) || !isStored('repair') || !isStored('withheld')) return undefined;
-  const sites = purpose === 'Revive' ? undefined : await readSites(client, view, [pod], signal);
+  if (!hasSameSettings(object, stored) || !isStored('repair') || !isStored('withheld')) return [];
+  const wanted = () => (cause === RESCUING ? cluster.repairs([]) : new Map());
+  const group = [pod, ...companionsOf(view, wanted(), pod)];
+  const sites = purpose === 'Revive' ? undefined : await readSites(client, view, group, signal);
   const others = isServing(view, pod) ? neededIds(view).filter((id) => id !== idOf(view, pod)) : [];
   const responses = await Promise.allSettled(others.map(async (id) => await cluster.clientOf(id)?.nodeStatus(signal)));
-  if (responses.some(({ status }) => status === 'rejected')) return undefined;
+  if (responses.some(({ status }) => status === 'rejected')) return [];
   const { pods } = await readView(client, object, view.spec, signal);
-  const same = pods.find(({ metadata }) => metadata.uid === pod.metadata.uid);
-  if (same === undefined || isTerminating(same)) return undefined;
-  const owners = new Map([...view.owners].map(([each, owner]) => [each === pod ? same : each, owner]));
+  const current = (old: Pod) => pods.find(({ metadata }) => metadata.uid === old.metadata.uid);
+  const same = current(pod);
+  if (same === undefined || isTerminating(same)) return [];
+  const owners = new Map([...view.owners].map(([each, owner]) => [current(each) ?? each, owner]));
   const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
-  if (blockersOf({ ...view, pods, owners, sites, status, nowMs }, same, purpose).length > 0) return undefined;
-  return await takeTurn(client, pods, same, nowMs, signal);
+  const now = { ...view, pods, owners, sites, status, nowMs };
+  if (blockersOf(now, same, purpose).length > 0) return [];
+  // A new pod gets its seeds from the stored status.
+  const seedsOf = (identities: readonly Identity[] | undefined, each: Pod) =>
+    identities?.find(({ id }) => id === idOf(now, each))?.acceptedLosses;
+  const companions = companionsOf(now, wanted(), same).filter((each) => seedsOf(view.identities, each) !== undefined);
+  const lacksSeeds = (each: Pod) =>
+    !semanticEqual(seedsOf(stored.status?.protection?.identities, each), seedsOf(view.identities, each));
+  if ([same, ...companions].some((each) => cause === RESCUING && lacksSeeds(each))) return [];
+  return await takeTurnFor(client, pods, [same, ...companions], nowMs, signal);
 }

@@ -47,7 +47,7 @@ export class Reporter {
     const refills = restores
       .filter((entry) => !before.restores.includes(entry))
       .flatMap((entry) => this.reportRefill(round, observed, entry));
-    const restarts = applied.restart === undefined ? [] : [applied.restart];
+    const { restarts } = applied;
     for (const event of [...removals, ...restarts]) this.reportRemoval(round, event);
     this.reportFailedRepairs(round, before, plan);
     const found = sortFindings([...round.findings, ...plan.findings]).slice(0, FINDING_COUNT_MAX);

@@ -9,7 +9,12 @@ import type { Blocker, LastingBlocker } from './disruptions/blocker.ts';
 
 /** The wanted repairs by safekeeper id. For a crashing safekeeper no timeline is known. */
 export type WantedRepairs = ReadonlyMap<number, Trouble>;
-export type Trouble = { readonly timelines: readonly string[]; readonly cause: string };
+export type Trouble = {
+  readonly timelines: readonly string[];
+  readonly cause: string;
+  /** Other safekeepers that the rescue may restart at the same time, because none of their timelines can commit. */
+  readonly together?: readonly number[];
+};
 
 /** What will happen to a bad replica on one safekeeper, for the statuses of its timelines. */
 export interface RepairOutlook {

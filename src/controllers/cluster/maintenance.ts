@@ -2,6 +2,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { findRepairs, goneIds } from '../../domain/maintenance/repairs.ts';
+import { findRestartGroup } from '../../domain/maintenance/restart-together.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { timelineKey } from '../state/timeline-keys.ts';
 import { type Census, isUpIn, takeCensus } from './census.ts';
@@ -28,6 +29,13 @@ export function repairsOf(
   if (!isAutomatic && records.every(({ verdict }) => verdict?.rescue === undefined)) return new Map();
   const repairs = findRepairs(records, isUpIn(cluster.presence), crashing, cluster.brake !== undefined);
   return isAutomatic ? repairs : new Map([...repairs].filter(([, { cause }]) => cause === 'Rescuing'));
+}
+
+/** The other safekeepers that a rescue may restart together with this one. None while any timeline is unknown. */
+export function restartsWith({ timelines }: ClusterRuntime, id: number): number[] {
+  if (timelines.unnamedCount + timelines.unseenCount > 0) return [];
+  const group = findRestartGroup([...timelines.values()]).map(Number);
+  return group.includes(id) ? group.filter((other) => other !== id) : [];
 }
 
 /** The safekeepers that the operator may restart for a repair. If there are none, those that a person may restart. */

@@ -3,7 +3,7 @@ import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, findRepairs, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
 import type { Blocker, LastingBlocker } from '../../protection/disruptions/blocker.ts';
-import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
+import { CRASHING, RESCUING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
@@ -11,7 +11,7 @@ import type { ClusterEntry } from '../state/registry.ts';
 import { toldTimelines } from '../state/told-timelines.ts';
 import { isUpIn } from './census.ts';
 import { sharedWith, whyNoNewDisk } from './lost-member.ts';
-import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
+import { censusOf, maintenanceOf, repairsOf, restartsWith } from './maintenance.ts';
 
 const NEEDED: LastingBlocker = {
   reason: 'Needed',
@@ -36,7 +36,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
       new Map(
         [...repairsOf(cluster, crashing.map(toSafekeeperId))].map(([id, { timelines, cause = CRASHING }]) => [
           id,
-          { timelines, cause },
+          { timelines, cause, together: cause === RESCUING ? restartsWith(cluster, id) : [] },
         ]),
       ),
     nextRepairOf: (id) => ({

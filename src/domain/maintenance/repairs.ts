@@ -2,6 +2,7 @@ import type { Reason } from '../conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { areMajority } from '../membership.ts';
 import type { Seed } from '../rescue/seed.ts';
+import { findRestartGroup } from './restart-together.ts';
 import { dependsOn, type JudgedTimeline, quorumOf, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
 
 /** A repair that may lose commits, and that a person has allowed. */
@@ -208,9 +209,14 @@ export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId)
   return names;
 }
 
+/** What the next `restore` of this safekeeper may do because a person has decided so. */
 export function acceptedLosses(records: Iterable<JudgedTimeline>, id: SafekeeperId): AcceptedRepair[] {
-  const accepted = [...records].flatMap(({ verdict, name }) =>
-    verdict?.repair === id && verdict.acceptedLoss !== undefined
+  const all = [...records];
+  const isInGroup = findRestartGroup(all).includes(id);
+  const isFor = ({ repair, seedsOn }: TimelineVerdict) =>
+    repair === id || (isInGroup && seedsOn?.includes(id) === true);
+  const accepted = all.flatMap(({ verdict, name }) =>
+    verdict?.acceptedLoss !== undefined && isFor(verdict)
       ? { timeline: name.key, proposal: verdict.acceptedLoss, seed: verdict.seed }
       : [],
   );

@@ -31,6 +31,8 @@ export type Purpose =
   | 'Rollout'
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
+  /** The operator restarts a pod together with that of a rescue's repair. None of its timelines can commit. */
+  | 'JoinRescue'
   /** The command `repair --all`. */
   | 'RestartAll'
   /** The command `repair`, and all advice to restart a pod. */
@@ -76,7 +78,7 @@ const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
  * Purposes that a mere doubt does not block. It does block `Adopt`, because nothing is lost by skipping that, and `RestartAll`,
  * which leaves no safekeeper running.
  */
-const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'Request'] as const;
+const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */
 const NOT_ALL = [...NECESSARY, 'Adopt'] as const;
 
@@ -115,7 +117,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     isPassing: true,
   },
   PodMissing: { ask: whyMayBeDead, except: NOT_ALL, isPassing: true },
-  Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk', 'RestartAll'], isPassing: true },
+  Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk', 'JoinRescue', 'RestartAll'], isPassing: true },
   Unidentified: {
     ask: (view, pod) => idOf(view, pod) === undefined && 'it is not known which safekeeper it is',
     except: [...PLAIN, 'Adopt'],
@@ -134,7 +136,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   BudgetClosed: {
     ask: whyBudgetHolds,
     // Only for drains. For the other purposes, `Needed` asks whether this particular pod is needed.
-    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
+    except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
   RestartUnderWay: { ask: whyNotItsTurn, except: [], isPassing: true },

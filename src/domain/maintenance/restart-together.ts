@@ -1,0 +1,30 @@
+import { type SafekeeperId, sortedIds } from '../ids.ts';
+import { areMajority } from '../membership.ts';
+import type { JudgedTimeline } from './timeline-verdict.ts';
+
+/**
+ * The safekeepers that rescues may restart at the same time; empty if they have to go one after another. `records` must be
+ * all timelines of the cluster.
+ */
+export function findRestartGroup(records: readonly JudgedTimeline[]): SafekeeperId[] {
+  const group = sortedIds(
+    records.flatMap(({ verdict }) => (verdict?.allowsRestart === true ? (verdict.seedsOn ?? []) : [])),
+  );
+  return group.length > 1 && records.every((record) => isUnaffected(record, group)) ? group : [];
+}
+
+/**
+ * Whether the timeline is known to lose nothing while all of `group` are away: they have only seals of it, and its other
+ * members are too few to commit. The seals matter for another reason too. While `restore` runs, it tells its peers that it
+ * lacks a sealed timeline, but nothing about a replica, and no peer creates a seed without an answer.
+ */
+function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
+  const { verdict, isStale } = record;
+  const members = group.filter((id) => record.involves(id));
+  if (members.length === 0) return true;
+  if (isStale || verdict === undefined) return false;
+  const { sets, sealed = [], isObsolete } = verdict;
+  if (isObsolete) return true;
+  const voters = sets.flat().filter((id) => !sealed.includes(id));
+  return sets.length === 1 && members.every((id) => sealed.includes(id)) && !areMajority(voters, sets);
+}

@@ -1,0 +1,32 @@
+import { type ClusterView, idOf } from '../pods/cluster-view.ts';
+import { isTerminating, type Pod } from '../pods/pod.ts';
+import { comesAfter } from '../pods/workloads.ts';
+import type { WantedRepairs } from '../scanned-cluster.ts';
+import { blockersOf, type GateView } from './gate.ts';
+import { RESCUING } from './repair-plan.ts';
+
+/** A rescue's restart of a safekeeper counts as recent for this long. */
+const RECENT_MS = 10 * 60_000;
+
+/**
+ * The other pods that are deleted together with `first`, the pod of a rescue's repair. Nothing is stored about them: a pod
+ * that is left out, also by a crash of the operator, gets a repair of its own later.
+ */
+export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod): Pod[] {
+  const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
+  const others = view.pods.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) && !isTerminating(pod));
+  const group = [first, ...others];
+  // `restore` needs an answer from each of the others, and an OrderedReady StatefulSet would not create them yet.
+  const holdsUpAnother = (pod: Pod) =>
+    group.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, view.owners?.get(pod)?.workload));
+  if (group.some(holdsUpAnother)) return [];
+  return others.filter((pod) => !wasJustRestarted(view, pod) && blockersOf(view, pod, 'JoinRescue').length === 0);
+}
+
+/** Pods that have missed each other at their start would do so again. So the second attempt takes one at a time. */
+function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
+  return (view.status.protection?.history ?? []).some(
+    ({ safekeeper, cause, at }) =>
+      safekeeper === idOf(view, pod) && cause === RESCUING && Math.abs(view.nowMs - Date.parse(at)) < RECENT_MS,
+  );
+}
