@@ -7,6 +7,7 @@ import { areMajority, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Reading } from '../../domain/observation.ts';
 import type { Condition } from '../../domain/conditions/reasons.ts';
 import { hasWitnessBound, highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
+import { mostAdvanced } from '../../domain/log-position.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
@@ -74,9 +75,12 @@ export function judge(observed: Observed, acted: Acted): Judged {
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }
 
-function offeredRescue({ paused }: Observed, { rescuing }: Acted) {
-  const isRescuable = isDecidable(rescuing?.entry) && paused === undefined;
-  return isRescuable ? { isRescuable, survivor: rescuing?.entry?.survivor } : {};
+function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
+  const { entry } = rescuing ?? {};
+  if (!isDecidable(entry) || paused !== undefined) return {};
+  const logs = planned.replicas.flatMap(({ id, status }) => (status === undefined ? [] : { ...status, id }));
+  const [best] = mostAdvanced(logs).map(({ id }) => Number(id));
+  return { isRescuable: true, survivor: entry?.survivor ?? entry?.source ?? best };
 }
 
 /** A quorum shows rest if it has no compute, or one that has written nothing for a while. Any later commit ends that. */

@@ -65,7 +65,7 @@ export interface TimelineVerdict {
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Set while the command `rescue` could begin a rescue. */
   readonly isRescuable?: boolean | undefined;
-  /** The member whose WAL that rescue would keep. It may be hollow. */
+  /** The member whose WAL that rescue would keep, or else the most advanced one. It may be hollow. */
   readonly survivor?: number | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
