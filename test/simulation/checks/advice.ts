@@ -118,14 +118,20 @@ export class AdviceChecks {
       this.add('advice stops a safekeeper for good', `${name}: ${world.resources.describe()}`);
   }
 
+  /** A damaged replica has the commits after its damage, so a sound one only has to reach that far. */
   private isOnSomeDisk(timeline: Timeline): boolean {
-    return this.world.neon.safekeepers
-      .filter(({ id, process }) => process || !this.world.retired.has(id))
+    const { neon, retired, setup } = this.world;
+    const replicas = neon.safekeepers
+      .filter(
+        ({ id, process, initContainer }) =>
+          (process ?? initContainer) || (!retired.has(id) && setup.volume === 'Claim'),
+      )
       .flatMap(({ disk }) => [disk.get(timeline), setAsideOf(disk, timeline)])
-      .some(
-        (replica) =>
-          replica && !replica.damage && !replica.isCorrupt && timeline.heldIn(replica.log) >= timeline.acknowledged.end,
-      );
+      .flatMap((replica) => (replica && !replica.isCorrupt ? replica : []));
+    const soundEnd = Math.max(0, ...replicas.flatMap(({ log, damage }) => (damage ? [] : timeline.heldIn(log))));
+    return replicas.some(
+      ({ log, damage }) => (damage?.position ?? 0) <= soundEnd && timeline.heldIn(log) >= timeline.acknowledged.end,
+    );
   }
 
   private isUploadedForRescue(timeline: Timeline): boolean {

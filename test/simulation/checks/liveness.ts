@@ -157,5 +157,10 @@ function needsPerson(world: World): boolean {
   const isStorm = resources.status.state === 'StormBrake' && lacking.length > 1;
   // The pod of a replaced safekeeper has to be removed, whether it runs or waits in `restore`.
   const isBack = revenantsOf(world).length > 0 || [...retired].some((id) => world.isInitializing(neon.safekeeper(id)));
-  return isStorm || isBack || [...unlisted].some((id) => !retired.has(id));
+  const hasHollowVoter = neon.liveTimelines.some(
+    (each) => each.hasEverForked || each.members.some((id) => hasGoneBack(world, each, id)),
+  );
+  const awaitsRestartOfAll =
+    hasHollowVoter && neon.liveTimelines.some((each) => resources.describe(each).includes('repair --all'));
+  return isStorm || isBack || awaitsRestartOfAll || [...unlisted].some((id) => !retired.has(id));
 }
