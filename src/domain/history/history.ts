@@ -4,20 +4,24 @@ import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term, type TermHistory, type TermLsn } from '../term.ts';
 
-// "One history" in docs/internals/histories.md. Two logs differ at a position if different terms wrote it. The same term
-// usually means the same bytes, and a fingerprint shows when it does not. LSNs alone say neither.
+// Compares a replica's log with a timeline's known history ("One history" in docs/internals/histories.md). Two logs
+// differ at a position if different terms wrote it. The same term usually means the same bytes, and a fingerprint shows
+// when it does not. Equal LSNs alone prove nothing.
 
-/** The committed WAL of a timeline, without its bytes. */
+/** Describes the committed WAL of a timeline by its positions and terms. It does not contain the WAL itself. */
 export interface History {
-  /** 0 when it is not known. */
+  /** The LSN at which the timeline's WAL begins; 0 when that is not known. */
   readonly startLsn: Lsn;
   /** The furthest position that is known to be committed. */
   readonly endLsn: Lsn;
-  /** It was committed in this term at the latest, so every later leader begins at its end or after it. */
+  /**
+   * `endLsn` was committed in this term or an earlier one. So the leader of every later term begins at `endLsn` or
+   * after it.
+   */
   readonly term: Term;
-  /** The last terms that wrote it. Empty where only an earlier release has read it. */
+  /** The last few terms that wrote this WAL. Empty if the history was stored by an earlier release of the operator. */
   readonly terms: TermHistory;
-  /** Of its last bytes. Absent until the operator has seen the timeline being written. */
+  /** A digest of the last committed bytes. Absent until the operator has seen the timeline being written. */
   readonly fingerprint?: Fingerprint | undefined;
 }
 
@@ -35,20 +39,30 @@ export type Log = Pick<
 
 export interface Relation {
   /**
-   * `Extension`: the log has all of the history. `Prefix`: it has its beginning, and perhaps a tail that was never committed
-   * and loses every election against the history. `Other`: it contradicts the history.
+   * `Extension`: the log has all of the history. `Prefix`: the log has the beginning of the history, perhaps followed
+   * by WAL that was never committed and cannot win an election against the history. `Other`: the log contradicts the
+   * history.
    */
   readonly kind: 'Prefix' | 'Extension' | 'Other';
   /** Up to here the log has the history's records. */
   readonly sharedLsn: Lsn;
 }
 
-/** A compute begins a timeline after the header of a WAL page, and the pageserver before it. */
+/**
+ * A compute begins a timeline after the header of a WAL page, whereas the pageserver's position is before that header.
+ * So two LSNs for the same start may differ by this much.
+ */
 export const PAGE_HEADER_BYTES_MAX = 40n;
-/** Each costs memory for every timeline. A log that has left the history before them shows by its last term. */
+/**
+ * How many terms a history keeps. The number is small, because each term costs memory for every timeline. A log that
+ * diverged before the oldest kept term is still recognized, by the term of its last record.
+ */
 export const TERMS_MAX = 4;
 
-/** Whether a log is a prefix of the history, extends it, or is another history. Nothing else decides that. */
+/**
+ * Whether a log is a prefix of the history, extends it, or is another history. This function is the only place that
+ * decides it.
+ */
 export function relate(history: History, log: Log): Relation {
   const { flushLsn, commitLsn, lastLogTerm } = log;
   const endLsn = minLsn(flushLsn, history.endLsn);
@@ -65,16 +79,22 @@ export function relate(history: History, log: Log): Relation {
   return { kind: sharedLsn === history.endLsn ? 'Extension' : 'Prefix', sharedLsn };
 }
 
-/** Where two committed logs part. Each side has the term that wrote its next record, and the end of its commits. */
+/**
+ * The point at which two committed logs diverge. `own` and `other` each give the term that wrote that log's next
+ * record, and the end of that log's commits.
+ */
 export interface Fork {
   readonly lsn: Lsn;
   readonly own: TermLsn;
   readonly other: TermLsn;
-  /** Set if both sides have the same term: what only the own side has. */
+  /** Set if the same term wrote both logs after the fork: a fingerprint that only the `own` log matches. */
   readonly fingerprint?: Fingerprint | undefined;
 }
 
-/** Undefined unless the log has committed other WAL than the history, after a common beginning. */
+/**
+ * Where the log diverges from the history. Undefined unless both begin alike, and the log has then committed different
+ * WAL.
+ */
 export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
   const [terms, endLsn] = [termsOf(log, history), minLsn(log.commitLsn, log.flushLsn)];
@@ -90,7 +110,10 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
   return { lsn, own: { term: own.term, lsn: history.endLsn }, other: { term: other.term, lsn: endLsn } };
 }
 
-/** The same for two logs, by all their terms. Either may be made from remote storage, so both have to show it. */
+/**
+ * Like {@link forkFrom}, but compares two logs, by all their terms. The fork has to show in both directions, because a
+ * log that was made from remote storage lacks its earlier terms.
+ */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const differing = own.fingerprints?.find((each) => hasBytes(each, other.fingerprints) === 'No');
   const twins =
@@ -103,33 +126,43 @@ export function forkBetween(own: Log, other: Log): Fork | undefined {
     : forkFrom(historyOf(own, Infinity), other);
 }
 
-/** How far the log can be trusted: to its end, unless it has left the history before. */
+/**
+ * How far the log can be trusted: to its end if it extends the history, otherwise to the last position that both share.
+ */
 export function soundEnd(history: History | undefined, log: Log): Lsn {
   const relation = history === undefined ? undefined : relate(history, log);
   return relation === undefined || relation.kind === 'Extension' ? log.flushLsn : relation.sharedLsn;
 }
 
-/** The part of a log that it knows to be committed. */
+/** The history of the part of a log that its replica knows to be committed. */
 export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // A replica that lags may have learned the commit from a leader whose term begins after its end.
+  // Take the last term of the term history, even if it wrote none of this log: a replica that lags may have learned of
+  // the commit from a leader whose term begins after the replica's end.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
-  // An old replica keeps its start when a compute that was elected on a seed takes it over.
+  // An old replica still reports its old start after it has joined a compute that was elected on a rescue's seeds. The
+  // true start is then where its first term begins.
   const startLsn = beginsLater(log, { startLsn: timelineStartLsn }) ? beginOf(log) : timelineStartLsn;
   const fingerprint = lastUpTo(endLsn, log.fingerprints);
   return { startLsn, endLsn, term, terms: writers.slice(-termCount), fingerprint };
 }
 
-/** Of logs that contradict each other the pageserver follows the one that began last. Then Raft's order counts. */
+/**
+ * The log that the pageserver follows if logs contradict each other: the one whose WAL begins latest. Among logs with
+ * the same beginning, the most advanced one by Raft's order wins.
+ */
 export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefined {
   const order = (a: Each, b: Each) =>
     Number(beginOf(a) - beginOf(b)) || compareLogEnds(a, b) || Number(a.commitLsn - b.commitLsn);
   return logs.toSorted(order).at(-1);
 }
 
-/** Whether a compute has begun the timeline again, at the position that the pageserver had then. */
+/**
+ * Whether the log begins after `startLsn`. That means that a compute has begun the timeline again, at the position that
+ * the pageserver had then.
+ */
 export function beginsLater(log: Log, { startLsn }: Pick<History, 'startLsn'>): boolean {
   return startLsn !== INVALID_LSN && beginOf(log) > startLsn + PAGE_HEADER_BYTES_MAX;
 }
@@ -146,14 +179,18 @@ export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: Log): boolea
   return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
 }
 
-/** A replica that a compute has refilled may report a later start than its first term. */
+/**
+ * The LSN at which the log's first term begins. `timelineStartLsn` cannot be used, because a replica that a compute has
+ * refilled may report a later one.
+ */
 function beginOf({ termHistory }: Log): Lsn {
   return termHistory?.[0]?.lsn ?? INVALID_LSN;
 }
 
 /**
- * Remote storage has no term history. A replica that `snapshot` has made from it names the last writer for all its WAL, and has
- * voted in a fence since. Its earlier terms are then taken to be those of the history.
+ * The log's term history, completed if the replica was made from remote storage, which has no term history. `snapshot`
+ * gives such a replica the last writer's term for all its WAL, and the replica has since seen a fence. In that case its
+ * earlier terms are taken from `history`.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -164,15 +201,19 @@ function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory
 }
 
 /**
- * The term that wrote the history's fingerprint, if another compute has written other bytes there in the same term. By their terms both
- * agree up to `sharedLsn`. A digest does not say where they part; it is at the start of that term at the latest.
+ * Detects two computes that wrote different bytes in the same term, and returns that term. By their terms, the log and
+ * the history agree up to `sharedLsn`, but the log does not match the history's fingerprint. A digest does not say
+ * where they diverge, so the start of that term is assumed.
  */
 function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, sharedLsn: Lsn): TermLsn | undefined {
   if (fingerprint === undefined || fingerprint.lsn > sharedLsn) return undefined;
   return hasBytes(fingerprint, fingerprints) === 'No' ? terms.findLast(({ lsn }) => lsn < fingerprint.lsn) : undefined;
 }
 
-/** The first position before `endLsn` that another leader wrote in `own`, as far as `terms` reach back. */
+/**
+ * The first position before `endLsn` at which `own` names another leader than `terms` does. `terms` may lack the oldest
+ * terms.
+ */
 function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | undefined {
   const [first] = terms;
   if (first === undefined || own.length === 0) return undefined;
@@ -180,7 +221,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // Before the first of them only a later term is known to be wrong.
+  // Before the first entry of `terms`, the writer is unknown. There, a term is known to be wrong only if it is not
+  // older than that entry.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

@@ -9,22 +9,25 @@ export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
   readonly uploadedLsn?: Lsn;
-  /** The timelines that branch off it, and where; also archived ones. */
+  /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
-  /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
+  /**
+   * Set once the operator has found that no replica reaches the pageserver's position. It stays set as long as the
+   * rescue plan for that loss is stored.
+   */
   readonly shortfall?: Shortfall | undefined;
-  /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the recorded history. */
+  /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the baseline's history. */
   readonly isWithinRecord?: boolean | undefined;
 }
 
 export interface Shortfall {
-  /** The pageserver's position at that time. */
+  /** The pageserver's position when the operator found that no replica reaches it. */
   readonly lsn: Lsn;
-  /** Whether the pageserver has restarted since, or lacks a commit that the plan knew of. */
+  /** Whether the pageserver has restarted since then, or lacks a commit that the rescue plan knew of. */
   readonly mayHaveForgotten?: boolean | undefined;
-  /** Members that did not say what they have. */
+  /** Members that did not report their replica at that time. */
   readonly absent: readonly SafekeeperId[];
-  /** The plan's source, and the end of the WAL that it had already. */
+  /** The replica from which the rescue plan lets the pageserver read WAL, and where its WAL ended at that time. */
   readonly source?: { readonly id: SafekeeperId; readonly lsn: Lsn } | undefined;
 }
 
@@ -33,14 +36,17 @@ export interface BranchPoint {
   readonly lsn: Lsn;
 }
 
-/** Whether the pageserver has taken WAL from this log since the shortfall. It takes only WAL that continues its own. */
+/**
+ * Whether the pageserver has read WAL from this log since the operator found that no replica reached it. A pageserver
+ * accepts only WAL that continues its own.
+ */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (
     ingested?.shortfall !== undefined && ingested.lowestLsn > ingested.shortfall.lsn && commitLsn >= ingested.lowestLsn
   );
 }
 
-/** Whether the pageserver has a commit that this log has written at `position` or later, and no other one since. */
+/** Whether the pageserver's last commit is also in this log, at `position` or later. */
 export function hasTakenCommit({ sharedCommit }: Log, position: Lsn, ingested: Ingested | undefined): boolean {
   return (
     sharedCommit?.continuity === 'Yes' && sharedCommit.askedLsn === ingested?.lowestLsn && sharedCommit.lsn >= position

@@ -16,27 +16,49 @@ import {
 } from './history.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './ingested.ts';
 
-// What is stored of a timeline's history, and how that follows Neon ("One history" in docs/internals/histories.md).
+// The baseline, which is what the operator stores of a timeline's history, and how it changes when Neon goes on with
+// another history ("One history" in docs/internals/histories.md).
 
-/** What the operator stores of a timeline's history. It outlives its replicas. */
+/** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
-  /** Every member knew the WAL to be committed up to here, when all of them last had the timeline; 0 before that. */
+  /**
+   * The LSN that every member knew to be committed, the last time that all members had the timeline. 0 until that was
+   * seen.
+   */
   readonly commitLsn: Lsn;
-  /** Of their configuration at that time; 0 without one, and when that is not known. */
+  /**
+   * The members' generation, the last time that all of them had the timeline. 0 without generations, or if it is not
+   * known.
+   */
   readonly generation: Generation;
   /** Wall time at which `endLsn` was last read as the furthest commit; 0 when that is not known. */
   readonly readAtMs: number;
   /** Id of the last rescue, which has chosen this history. */
   readonly rescue?: string | undefined;
-  /** Set from when Neon has gone on in this history by itself until that is accepted: the known commits that it has replaced. */
+  /**
+   * How many bytes of known commits were replaced when Neon went on with this history without a rescue. Cleared when a
+   * person accepts that loss.
+   */
   readonly replacedBytes?: bigint | undefined;
-  /** The last known commit of a replaced history, until this one has filled that segment and so overwrites its upload. */
+  /**
+   * The last known commit of a history that was replaced. Cleared once today's history has filled that segment, and so
+   * overwrites the old segment in remote storage.
+   */
   readonly replacedEndLsn?: Lsn | undefined;
-  /** Set while two committed histories follow `endLsn`: the first term of each, and the end of its commits. */
+  /**
+   * Set while two different committed histories follow `endLsn`. Each entry has a history's first term after `endLsn`,
+   * and the end of its commits.
+   */
   readonly conflict?: readonly TermLsn[] | undefined;
-  /** Where a person has last chosen the history. What has left it up to here is given up. */
+  /**
+   * The LSN at which a person last chose the history. Any other history that diverges at or before this LSN is given
+   * up.
+   */
   readonly decidedLsn?: Lsn | undefined;
-  /** The term of the compute that the last rescue took over. A disk from before the seeds has the same bytes, as far as that wrote it. */
+  /**
+   * The term of the compute that the last rescue took over. A disk from before the rescue is not another history if
+   * this term wrote it last, because the compute has sent the same bytes again.
+   */
   readonly resumedTerm?: Term | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
   readonly owedLsn?: Lsn | undefined;
@@ -45,21 +67,25 @@ export interface Baseline extends History {
 }
 
 export interface ReplacedSpan {
-  /** Where the histories part. */
+  /** The LSN at which the old and the new history diverge. */
   readonly fromLsn: Lsn;
-  /** The highest commit of the baseline until then, and the wall time at which it was first read; 0 when that is not known. */
+  /**
+   * The highest commit that the baseline had before it was replaced, and the wall time at which that commit was first
+   * read (0 if unknown).
+   */
   readonly untilLsn: Lsn;
   readonly untilMs: number;
 }
 
-/** The baseline of a log that nothing is known of but what it says itself. */
+/** Makes a baseline from one log alone, without any earlier knowledge of the timeline. */
 export function baselineFrom(log: Log, readAtMs: number): Baseline {
   return { ...historyOf(log), commitLsn: INVALID_LSN, generation: INVALID_GENERATION, readAtMs };
 }
 
 /**
- * The baseline of the history that the pageserver follows. Neon may have gone on without the recorded one: a compute has begun
- * the timeline again on empty replicas, or the pageserver has taken WAL that contradicts it. There is no way back from that.
+ * Returns the baseline of the history that the pageserver follows. Neon may have abandoned the stored history: a
+ * compute has begun the timeline again on empty replicas, or the pageserver has read WAL that contradicts the baseline.
+ * Neither can be undone, so the baseline has to follow.
  */
 export function followPageserver(
   known: Baseline | undefined,
@@ -73,7 +99,8 @@ export function followPageserver(
     log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  // After a crash the pageserver may have returned to the earlier history.
+  // A log that begins later does not count if the pageserver has other WAL: after a crash, the pageserver may have
+  // returned to the earlier history.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
@@ -86,8 +113,8 @@ export function followPageserver(
 }
 
 /**
- * The timeline may have begun again before its first baseline. Only an old disk then shows the commits that were replaced, and it must not
- * be repaired as if it lagged.
+ * Adds to the baseline a loss from before it was first stored. If the timeline had begun again by then, only an old
+ * disk shows the commits that were replaced. That disk must not be repaired as if it merely lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -102,8 +129,9 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
 }
 
 /**
- * The baseline up to the pageserver's position, if a compute from before the loss says which terms wrote that. It writes its terms
- * into every replica that it reaches. A compute that was elected on these replicas would have begun within their WAL.
+ * Extends the baseline to the pageserver's position, if a compute from before the loss shows which terms wrote that
+ * WAL. Such a compute writes its term history into every replica that it reaches, so the last term there begins after
+ * the end of all replicas. The term of a compute that was elected on these replicas would begin within their WAL.
  */
 export function extendByCompute(
   known: Baseline | undefined,
@@ -143,8 +171,9 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 }
 
 /**
- * Safekeepers take each other's `peer_horizon_lsn` from the broker, also that of a disk from before a rescue. Where no replica of
- * the new history has committed that far, it is one of the old history.
+ * Ignores each `peer_horizon_lsn` that belongs to a history which a rescue gave up. Safekeepers learn the value from
+ * each other through the storage broker, also from a disk that is older than the rescue. A value is from the old
+ * history if no replica of the new history has committed that far.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
@@ -164,11 +193,15 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   );
 }
 
-/** The next baseline with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
+/**
+ * Updates `replacedEndLsn` in the next baseline. A person's decision does not clear it, because the replaced history's
+ * segments stay in remote storage.
+ */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // Only whole segments are uploaded. To doubt remote storage for less would cost a later rescue its WAL.
+  // A decision counts only if it gives up the end of a segment, because only whole segments are uploaded. Distrusting
+  // remote storage without need would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -180,7 +213,10 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, fo
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
 }
 
-/** The next baseline with its `replacedSpan`. That stays as it was first noted, until a person has decided. */
+/**
+ * Updates `replacedSpan` in the next baseline. The span keeps its first value until a person has decided on the
+ * history.
+ */
 export function withReplacedSpan(before: Baseline | undefined, next: Baseline): Baseline {
   if (next.replacedBytes === undefined && next.conflict === undefined)
     return next.replacedSpan === undefined ? next : { ...next, replacedSpan: undefined };

@@ -5,7 +5,8 @@ import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWal, writerAt } from './history.ts';
 import type { Baseline } from './record.ts';
 
-// Which bytes of which replicas the operator has hashed ("The fingerprint" in docs/internals/histories.md).
+// Chooses the ranges of WAL, called windows, that the operator has safekeepers hash, and compares the digests ("The
+// fingerprint" in docs/internals/histories.md).
 
 export interface Holder {
   readonly id: SafekeeperId;
@@ -16,15 +17,21 @@ export interface Holder {
 export interface Remembered {
   readonly baseline: Baseline | undefined;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
-  /** Whether a rescue is planned or under way. It may choose any replica, so each is compared with all others. */
+  /**
+   * Whether a rescue is planned or under way. A rescue may choose any replica, so each replica is then compared with
+   * all others.
+   */
   readonly isRescued: boolean;
-  /** Lost bytes that a compute may be sending again. */
+  /**
+   * A range of lost WAL that a compute may be sending again. It is hashed too, to see whether the same bytes come back.
+   */
   readonly awaited?: WalWindow | undefined;
 }
 
 /**
- * The windows to read: the baseline's own, so that no other history can extend it, and a new one at the highest commit. None while no
- * replica has changed, so an idle timeline costs no request.
+ * The ranges of WAL to hash. One is the range of the baseline's fingerprint, so that no other history can extend the
+ * baseline. Another ends at the highest commit, and becomes the next fingerprint. Nothing is hashed while no replica
+ * has changed, so an idle timeline costs no request.
  */
 export function windowsToRead(known: Remembered, all: readonly Holder[]): WalWindow[] {
   const { awaited } = known;
@@ -39,11 +46,13 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   if (!holders.some((each) => hasChanged(known, each) || (isWritten && baseline?.fingerprint === undefined))) return [];
   const endLsn = baseline?.endLsn ?? INVALID_LSN;
   const highestLsn = holders.map(({ status }) => committedEnd(status)).reduce(maxLsn);
-  // A window that only one replica has could not be told from damage on that replica.
+  // The new window must end within the WAL of two replicas. If only one replica had it, damage on that replica would go
+  // unnoticed.
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that returns may end before the baseline's window, with commits of another history.
+  // A replica that returns may end before the baseline's window, and still have commits of another history. So it is
+  // compared at its own last commit.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
@@ -72,8 +81,9 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether the replica's bytes pass for damaged where no checksum can be read: it is alone against two that agree, and has had commits of
- * that term before. A second history takes a majority that has lost its votes.
+ * Whether differing bytes count as damage, and not as a second history, when no checksum can be read. They do if two
+ * other replicas agree with each other, and this replica had commits of that term at an earlier read. A second history
+ * in one term could only arise if a majority had lost its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -92,7 +102,8 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // A replica that is new and level, such as the copy of an idle timeline, is only checked if there is something to check it against.
+  // A new replica that ends where the baseline does, such as the copy of an idle timeline, is hashed only if the
+  // baseline has a fingerprint to compare with.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;
@@ -109,7 +120,10 @@ function writerOf({ termHistory = [] }: ReplicaStatus, position: Lsn) {
   return writerAt(termHistory, lsn(position - 1n))?.term;
 }
 
-/** A safekeeper hashes nothing from before the start of its timeline. */
+/**
+ * The window that ends at `endLsn`. It begins no earlier than the replicas do, because a safekeeper hashes nothing
+ * before the start of its timeline.
+ */
 function windowBefore(endLsn: Lsn, holders: readonly Holder[]): WalWindow | undefined {
   const starts = holders.map(({ status }) => status.timelineStartLsn).filter((start) => start < endLsn);
   if (starts.length === 0) return undefined;

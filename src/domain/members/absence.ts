@@ -78,7 +78,7 @@ export interface Whereabouts {
   /** All safekeepers are known and have listed their timelines, and no list has this one. */
   readonly isListedNowhere: boolean;
   readonly hasObject: boolean;
-  /** All of today's safekeepers, and those of them that should respond. */
+  /** All of the cluster's current safekeepers, and those of them that should respond. */
   readonly safekeepers: readonly SafekeeperId[];
   readonly expected: readonly SafekeeperId[];
 }

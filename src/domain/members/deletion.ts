@@ -65,7 +65,7 @@ export function withTombstones(
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
-  // The tombstone may be from an exclusion only if no other member has one. At the first read of a timeline that cannot
+  // The tombstone can be from an exclusion only if no other member has one. At the first read of a timeline this cannot
   // be judged, because its earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&

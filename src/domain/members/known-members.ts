@@ -8,7 +8,10 @@ export interface Listing {
   /** Whether every safekeeper in `listedBy` has reported the timeline's activity. */
   readonly isReported: boolean;
   readonly hasGeneration: boolean | undefined;
-  /** No holder can be an outdated leftover: all have the same WAL, or all have a compute. */
+  /**
+   * Whether all safekeepers in `listedBy` have the same WAL, or all have a compute. None of them can then be an
+   * outdated leftover.
+   */
   readonly isInStep?: boolean;
 }
 

@@ -31,7 +31,7 @@ export interface MemberSources {
   readonly replacements?: Replacements;
   /** Replaced safekeepers that are known to have been members of this timeline. */
   readonly former?: readonly SafekeeperId[];
-  /** Whether their successors have ever had the timeline. */
+  /** Whether the successors of the `former` members have ever had the timeline. */
   readonly hasMoved?: boolean;
   /** Safekeepers that have responded "deleted", which they forget when they restart. */
   readonly deletedOn?: readonly SafekeeperId[];
@@ -40,8 +40,8 @@ export interface MemberSources {
 }
 
 /**
- * The members of a timeline. In a joint configuration `sets` has the new members as a second entry, and every bound
- * must hold in both.
+ * The members of a timeline. In a joint configuration, `sets` has the new members as a second entry, and every rule
+ * about majorities must hold in both sets.
  */
 export interface Members {
   readonly all: readonly SafekeeperId[];
@@ -53,7 +53,10 @@ export interface Members {
    * acknowledged WAL nor voted since.
    */
   readonly unseeded?: readonly SafekeeperId[];
-  /** Members that were replaced. None of them may ever respond again, because old computes would still use it. */
+  /**
+   * Members that were replaced. None of them may ever run again, because computes with the old list of safekeepers
+   * would still use it.
+   */
   readonly former?: readonly SafekeeperId[];
 }
 
@@ -61,7 +64,7 @@ export type MemberResolution =
   | { readonly kind: 'Members'; readonly members: Members }
   /** Replicas have different generations, perhaps because a configuration change is under way. */
   | { readonly kind: 'GenerationsDiffer'; readonly members: Members; readonly message: string }
-  /** Sufficient to report a healthy timeline, but not to restore a replica. */
+  /** The members are probably these. That is enough to report a healthy timeline, but not to restore a replica. */
   | { readonly kind: 'MembersUnsure'; readonly members: Members; readonly message: string }
   | { readonly kind: 'GenerationConflict'; readonly message: string }
   | { readonly kind: 'MembersUnknown'; readonly message: string; readonly remedy?: Remedy };

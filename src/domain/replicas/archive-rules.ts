@@ -4,9 +4,9 @@ import { formatLsn, INVALID_LSN } from '../lsn.ts';
 import type { Generation } from '../membership.ts';
 import type { TermHistory } from '../term.ts';
 
-// Decides whether an archive, of any age and of any member, may become the lost replica in place of a copy from the
-// donor. It may when its log does not end before the donor's at the final read: then it holds everything that the copy
-// would have held. Each rule returns what prevents it, or undefined.
+// Decides whether an archive may replace a lost replica, instead of a copy from the donor. The archive may be of any
+// age and from any member. Its log must not end before the donor's log at the final read, because only then does it
+// have everything that the copy would have had. Each rule returns its objection, or undefined.
 
 /** Facts that the archive's own content proves. */
 export interface ArchivedReplica extends LogEnd {
@@ -45,7 +45,8 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
     return 'No peer has any WAL of this timeline to compare the archive with, so it may lack recent commits.';
   }
-  // All replicas with WAL of a term share the history of the one proposer that was elected in it.
+  // Only one walproposer is elected in a term, so all replicas whose last WAL is of that term must have the same term
+  // history up to it.
   const upTo = (history: TermHistory) =>
     history.filter(({ term }) => term <= archive.lastLogTerm).map(({ term, lsn }) => `${term} from ${formatLsn(lsn)}`);
   const [ours, theirs] = [upTo(archive.termHistory), upTo(donor.termHistory)];

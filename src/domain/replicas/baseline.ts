@@ -16,8 +16,9 @@ import { generation, witnessBound } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// Replicas that all went back in time, or that a compute has created again, agree with each other. Only what was read before
-// shows that commits are missing ("One history" in docs/internals/histories.md).
+// Judges replicas by the baseline, and moves the baseline on. Replicas that all went back in time, or that a compute
+// has created again, agree with each other. Only the baseline then shows that commits are missing ("One history" in
+// docs/internals/histories.md).
 
 /** Why a replica with this log must not vote, if the baseline shows that. */
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {
@@ -30,7 +31,10 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
   return `its WAL ends at ${formatLsn(sharedLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
 }
 
-/** Makes witnesses hollow that contradict the baseline, alone or together. `voters` are the members that elect a leader. */
+/**
+ * Marks witnesses as hollow if they contradict the baseline, or if too many of them lack its last commit. `voters` are
+ * the members that elect a leader.
+ */
 export function judgeByBaseline(
   baseline: Baseline | undefined,
   replicas: readonly Replica[],
@@ -45,10 +49,12 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // While one has it all, another may begin later, because a compute has refilled it, or get its configuration again.
+  // A replica may begin later than the baseline or have an older generation, as long as another witness has neither
+  // flaw. A compute may have refilled it, or it may be about to get its configuration again.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
-  // A majority had the furthest commit, so not all of these can merely lag.
+  // A majority once had the baseline's last commit. So if too many witnesses lack it, they cannot all be merely
+  // lagging.
   const { owedLsn = INVALID_LSN, endLsn } = baseline;
   const isBehind = (log: Log) => relate(baseline, log).kind === 'Prefix' || log.flushLsn < owedLsn;
   const behind = judged.filter((each) => isWitness(each) && voters.includes(each.id) && isBehind(each.status));
@@ -58,15 +64,16 @@ export function judgeByBaseline(
 }
 
 /**
- * The baseline with what the witnesses have committed since, and the replicas as that judges them: witnesses may contradict each
- * other after its old end.
+ * Extends the baseline by what the witnesses have committed since, and judges the replicas again by the result. That is
+ * needed because witnesses may contradict each other after the baseline's old end.
  */
 export function extendBaseline(
   known: Baseline | undefined,
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  // A history that waits to be accepted has no witness, but its commits can be lost like any others.
+  // While a history that replaced another awaits a person's acceptance, none of its replicas is a witness. Its commits
+  // are still tracked, because they can be lost like any others.
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>
@@ -83,7 +90,7 @@ export function extendBaseline(
   const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
   const { endLsn, term, terms } = isNews ? read : known;
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
-  // A last replica does not show that there was no later commit.
+  // Do not renew the time if too few replicas were read: they cannot show that there was no later commit.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
   const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
   const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);
@@ -95,14 +102,15 @@ export function extendBaseline(
   };
 }
 
-/** A tail that a later term has replaced is no part of the history. */
+/** The log's last fingerprint within the history. A fingerprint of WAL that a later term has replaced is left out. */
 function soundFingerprint(history: History, log: Log) {
   return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);
 }
 
 /**
- * The baseline with what all members have. `witnesses` are all of them. Replicas from before safekeepers knew the start may
- * differ from one that a compute has refilled.
+ * Stores in the baseline what all members have in common. `witnesses` must be all members. The start becomes unknown if
+ * they disagree on it: a replica from before safekeepers stored the start may differ from one that a compute has
+ * refilled.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);

@@ -16,16 +16,20 @@ import {
   writerAt,
 } from '../history/history.ts';
 
-// "Two histories" in docs/internals/histories.md. Logs that have committed different WAL at one position prove a loss. Neither a
-// higher term nor a majority says which of them the pageserver has, so the baseline ends where they part.
+// Finds and resolves conflicts ("Two histories" in docs/internals/histories.md). If two logs have committed different
+// WAL at one position, commits are lost. Neither a higher term nor a majority says which of the two the pageserver has.
+// So the baseline is cut back to where they diverge.
 
-/** The link to the previous record ends within so many bytes after that record. */
+/** A WAL record's link to the previous record (`xl_prev`) ends at most this many bytes after the previous record. */
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * The baseline cut back to a conflict that these logs show, if nobody has decided it. A later history that the baseline exposes by
- * itself is only hollow: its electors leave no quorum. Should there be one all the same, `mayRepair` makes that a conflict too.
- * So does a pageserver that stands at its end, short of the other's. After a crash it can also return to a history that was replaced.
+ * Looks for a conflict in these logs that nobody has decided yet, and returns the baseline cut back to it.
+ *
+ * A later history that contradicts the baseline is normally no conflict. Its replicas are just hollow, and because they
+ * are a majority, the timeline has no quorum. It is a conflict if a repair would be possible all the same
+ * (`mayRepair`), or if the pageserver stands at the end of that history, before the end of the other one. The latter
+ * also holds for a history that was replaced, because a pageserver can return to it after a crash.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -49,7 +53,10 @@ export function findConflict(
   return conflictWithPageserver(known, logs, ingested, wallTimeMs);
 }
 
-/** After a rollback of all volumes, only the pageserver has the earlier history. */
+/**
+ * Looks for a conflict between the replicas and the pageserver. After a rollback of all volumes, only the pageserver
+ * has the earlier history.
+ */
 function conflictWithPageserver(
   known: Baseline | undefined,
   logs: readonly Log[],
@@ -66,7 +73,10 @@ function conflictWithPageserver(
   return undefined;
 }
 
-/** The pageserver lacks a commit of the baseline's own history. They part at the election before that commit at the latest. */
+/**
+ * The fork if the pageserver lacks a commit of the baseline's own history. The two histories diverge no later than the
+ * last election before that commit.
+ */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
   if (!differsFromPageserver(log) || commitLsn >= known.endLsn || relate(known, log).kind !== 'Extension')
@@ -80,8 +90,8 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Where a log with the recorded history has left that of a pageserver at this position, if it has: at the last election before it.
- * Undefined without such an election, and without commits after the position.
+ * Where a log with the baseline's history would have diverged from a pageserver at `ingestedLsn`: at the last election
+ * before that LSN. Undefined if there is no such election, or if the log has no commits after that LSN.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -89,7 +99,8 @@ export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn:
   const { terms, endLsn } = historyOf(log, Infinity);
   const [last, earlier] = terms.filter((each) => each.lsn <= ingestedLsn).toReversed();
   if (last === undefined || last.lsn === ingestedLsn) return undefined;
-  // A timeline that has begun again has lost the terms of the history before.
+  // The log's first term is no fork, unless the timeline has begun again. In that case the log lacks the terms of the
+  // earlier history.
   if (earlier === undefined && known.replacedBytes === undefined) return undefined;
   if (relate(known, log).kind === 'Other') return undefined;
   const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };
@@ -101,7 +112,10 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
   return commitLsn <= position && position <= flushLsn && position < own.lsn;
 }
 
-/** Whether a pageserver that has not taken all commits of the survivor may have those of another of these logs instead. */
+/**
+ * Whether the pageserver may have the history of another of these logs, and not the survivor's. That is possible only
+ * while it has not read all of the survivor's commits.
+ */
 export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
   const { highestLsn } = ingested;
   const isOpen = (forkLsn = highestLsn) => forkLsn < highestLsn && !hasTakenCommit(survivor, forkLsn, ingested);
@@ -111,13 +125,19 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
   );
 }
 
-/** Before its first term, a baseline does not know where a log has left it. */
+/**
+ * Where the log diverges from the baseline, if that is known exactly. It is not if the log may have diverged before the
+ * oldest term that the baseline keeps.
+ */
 function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
   const fork = known === undefined ? undefined : forkFrom(known, log);
   return fork?.lsn === known?.terms[0]?.lsn && fork?.fingerprint === undefined ? undefined : fork;
 }
 
-/** At the very position of a decision, two computes may also have been elected since. */
+/**
+ * Whether a person has already decided this fork. A fork exactly at the decision's LSN may be a new one, between two
+ * computes that were both elected after the decision.
+ */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
   const isOlder = isExposed || fork.own.term <= known.term || fork.other.term <= known.term;
@@ -141,14 +161,20 @@ function cutBack(
   };
 }
 
-/** Whether the log has commits in whose place the baseline has those of a later term, and nobody has given them up. */
+/**
+ * Whether the log has commits that a later term has overwritten in the baseline's history, and that no person has given
+ * up.
+ */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   const fork = forkFrom(known, log);
   if (fork === undefined || isDecided(known, fork, true)) return false;
   return fork.other.term < fork.own.term && known.commitLsn <= fork.lsn;
 }
 
-/** The baseline once the pageserver is seen to take new WAL that only one side has. Neon has chosen then, and a person has to accept it. */
+/**
+ * Resolves a conflict when the pageserver reads new WAL that only one of the two histories has, and returns that
+ * history's baseline. Neon has then chosen, and a person only has to accept the loss of the other.
+ */
 export function followConflict(
   known: Baseline | undefined,
   logs: readonly ReplicaStatus[],
@@ -165,8 +191,10 @@ export function followConflict(
 }
 
 /**
- * The baseline that a rescue would go on with. A pageserver takes all that it can, so it has the history at whose end it stands.
- * Anywhere else it may have either, so no replica is trusted, and the timeline goes on from the pageserver.
+ * The baseline with which a rescue would resolve a conflict. It keeps the history that has the pageserver's last
+ * commit, or else the one at whose end the pageserver stands, because a pageserver reads all that it can. If neither
+ * decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on from the
+ * pageserver.
  */
 export function proposeHistory(
   known: Baseline | undefined,
@@ -188,22 +216,28 @@ export function proposeHistory(
   const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
   const unkept = lengths.reduce((sum, length) => sum + length) - (endLsn - forkLsn);
   const replacedBytes = lengths.reduce((most, length) => (length > most ? length : most), unkept);
-  // A term that wrote neither side makes both of them other histories.
+  // Make up a term that wrote neither history, so that the replicas of both contradict the new baseline.
   const term = termAbove(known.term, 1n);
   const terms = [{ term, lsn: forkLsn }];
   return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
 }
 
-/** The baseline's terms without the one that {@link proposeHistory} may have made up. On a seed that would restart a compute that is given up. */
+/**
+ * The baseline's terms, without the one that {@link proposeHistory} may have made up. A seed with the made-up term
+ * would restart the walproposer of a compute whose history is given up.
+ */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
   return (known?.terms ?? []).flatMap((each) => (each.lsn === forkLsn ? [] : each.term));
 }
 
 interface Side {
-  /** Of its known commits. That of a running compute stays as it was first read, or no plan would keep its id. */
+  /**
+   * The end of this history's known commits. While its compute runs, the value stays as it was first read. Otherwise
+   * each commit would change the id of the rescue plan.
+   */
   readonly endLsn: Lsn;
-  /** Its most advanced replica. */
+  /** The most advanced replica that has this history. */
   readonly log: ReplicaStatus | undefined;
 }
 
@@ -212,7 +246,7 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
   return conflict.map(({ term, lsn: firstLsn }, at) => {
     const own = logs
       .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
-      // Of two sides with one term, the second has the fingerprint.
+      // If one term wrote both histories, the baseline's fingerprint tells them apart: it matches the second one.
       .filter((each) => !areTwins || hasBytes(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };

@@ -9,10 +9,15 @@ import { type Baseline, baselineFrom } from '../history/record.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// "The pageserver's position" in docs/internals/histories.md. Replicas that only the pageserver has shown to be hollow fit it again
-// after its crash. So they owe its position, as if they had committed it. The baseline cannot end there, because its terms are unknown.
+// Remembers commits that only the pageserver has shown ("The pageserver's position" in docs/internals/histories.md).
+// Replicas that end before the pageserver's position are hollow. But a crash can take the pageserver back, and they
+// would then look healthy again. So the operator stores that they *owe* that position, as if they had committed it. The
+// baseline itself cannot be extended to it, because the terms of that WAL are unknown.
 
-/** The position that the pageserver or a horizon shows, if neither the baseline nor a replica has it and the quorum is lost. */
+/**
+ * The LSN that the replicas owe: a commit that the pageserver or a `peer_horizon_lsn` shows, but that neither the
+ * baseline nor any replica reaches. Undefined while the timeline has a quorum.
+ */
 export function findOwedLsn(
   { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
   members: Members,
@@ -20,18 +25,25 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Without a pageserver no rescue could accept the loss.
+  // Nothing is owed if no pageserver is known, because no rescue could then accept the loss and clear the debt.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
 }
 
-/** The storage broker tells an old disk what all members once had. A compute that tells it also sends that WAL. */
+/**
+ * The furthest commit that the replica knows of. Through the storage broker, even an old disk learns in
+ * `peerHorizonLsn` what all members once had. That value is ignored while a compute is connected, because the compute
+ * also sends that WAL.
+ */
 export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
   return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
-/** A member that does not respond may merely lag, and so owes nothing by itself. The baseline keeps `shownLsn` for its return. */
+/**
+ * Keeps `shownLsn` in the baseline while a member does not respond, so that the member is compared with it when it
+ * returns. The debt is not stored with that member, because one member alone may merely lag.
+ */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnySilent ? shownLsn : INVALID_LSN);
@@ -44,7 +56,7 @@ function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: reado
   return ends.reduce(maxLsn, known?.endLsn ?? INVALID_LSN) < position;
 }
 
-/** The baseline with the owed commits counted as replaced, once a compute was elected before their end. */
+/** Counts the owed commits as replaced in the baseline, if a compute was elected at an LSN before their end. */
 export function withForgottenCommits(
   known: Baseline | undefined,
   { observation, recorded, ingested }: Pick<PlanInput, 'observation' | 'recorded' | 'ingested'>,
@@ -68,7 +80,10 @@ export function withForgottenCommits(
   return known;
 }
 
-/** A compute that has waited for the members is elected before they are first read, so their own last term says nothing. */
+/**
+ * The last term before the loss, where the members' own last term cannot be used: a compute that was waiting for the
+ * members is elected before the operator first reads them.
+ */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
 }
@@ -77,7 +92,10 @@ function isContested(baseline: Baseline | undefined): boolean {
   return (baseline?.replacedBytes ?? baseline?.conflict) !== undefined;
 }
 
-/** Such a pageserver takes only WAL that continues those commits, and so tells the histories apart by itself. */
+/**
+ * Whether the pageserver still has the owed commits. It then accepts only WAL that continues them, and so tells the
+ * histories apart by itself.
+ */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};
   return shortfall === undefined ? highestLsn === owedLsn : shortfall.mayHaveForgotten !== true;

@@ -14,8 +14,9 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether a compute has filled the replica past the pageserver's position, and nothing shows yet that it continues the pageserver's
- * WAL. Either the pageserver's last commit in that replica shows it, or the pageserver takes more.
+ * Whether a compute has filled the replica past the pageserver's position, and it is still unproven that this WAL
+ * continues the pageserver's. There are two proofs: the replica has the pageserver's last commit, or the pageserver
+ * reads more WAL.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -25,14 +26,15 @@ export function awaitsPageserver(
   if (status === undefined || ingested?.shortfall === undefined) return false;
   if (hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
-  // The pageserver takes only what is committed.
+  // The pageserver reads only committed WAL, so only the replica's commit position matters.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // It may have been created and filled between two reads. A disk that has come back needs no compute.
+  // A replica that was never seen hollow counts too if a compute streams to it: it may have been created and filled
+  // between two reads. A member that was absent does not, because its own disk may have come back.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 
-/** Makes those witnesses hollow. */
+/** Marks witnesses as hollow while {@link awaitsPageserver} holds for them. */
 export function judgeByShortfall(
   ingested: Ingested | undefined,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
@@ -47,8 +49,9 @@ export function judgeByShortfall(
 }
 
 /**
- * Makes witnesses hollow that do not reach the pageserver, unless they may merely lag. The pageserver takes only committed
- * WAL, so a majority once had it. It must have been read before the replicas.
+ * Marks witnesses as hollow if they do not reach the pageserver's position, unless they may merely lag. The pageserver
+ * reads only committed WAL, so a majority once had that position. The caller must read the pageserver before the
+ * replicas.
  */
 export function judgeByPageserver(ingested: Ingested | undefined, replicas: readonly Replica[]): readonly Replica[] {
   if (ingested === undefined || mayBeNew(ingested, replicas)) return replicas;
@@ -56,7 +59,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  // One that is hollow already may have been of that majority, and then says nothing against the others.
+  // Only witnesses that are behind are counted. A replica that is already hollow may have been in the majority that had
+  // the WAL, so the others may still merely lag.
   if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
@@ -66,9 +70,14 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   });
 }
 
-/** A compute begins a timeline at the pageserver's position while no replica has one. But WAL since the last upload has come from replicas. */
+/**
+ * Whether the timeline may just be new: no replica has WAL, and the pageserver has nothing after its last upload. A
+ * compute begins a new timeline at the pageserver's position. But any WAL after the last upload must have come from
+ * replicas.
+ */
 function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // Until a restarted operator has read the pageserver, the stored plan says that.
+  // If a restarted operator has not read the pageserver yet, a stored rescue plan (`shortfall`) shows that the timeline
+  // is not new.
   const hasIngested =
     uploadedLsn === undefined
       ? shortfall !== undefined

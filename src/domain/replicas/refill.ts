@@ -71,17 +71,18 @@ export function planRefill(
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
-  // Check the terms, because a remembered fence may have reached nobody: its recovery yielded to an election, or the
-  // operator lost its network.
+  // Check the witnesses' terms, because a remembered fence may have reached no member: its recovery may have yielded to
+  // an election, or the operator may have lost its network.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && areBehind(fence, witnesses)) {
-      // The replica gets the highest term of all members, because it must not vote in a term in which they may still
-      // have lacked commits.
+      // The replica gets the highest term of all members. It must not vote in an earlier term, in which the others may
+      // still have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
-    // Only one fence for each start of the process. If that has not helped, another one would not either.
+    // Raise only one fence for each start of the safekeeper's process. If that fence has not helped, another one would
+    // not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
   // If the hollow replica can vote, fence only when every witness has all committed WAL, so that no election loses any.

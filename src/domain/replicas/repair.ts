@@ -24,8 +24,8 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
-  // After a crash, restart without waiting: `restore` needs no grace period, and only it can see whether an unloaded
-  // replica blocks a pull.
+  // After a safekeeper's crash, restart its pod without waiting. `restore` needs no grace period, and only `restore`
+  // can see whether a replica that was not loaded is still on the disk, where it would block a pull.
   if (plan.kind === 'Wait' && plan.reason === 'GracePeriod')
     return replicas.find(({ mayBeUnloaded }) => mayBeUnloaded === true)?.id;
   if (plan.kind !== 'Blocked') return undefined;
@@ -37,8 +37,8 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
 }
 
 /**
- * Whether the repair raises a fence while a compute is connected. A stuck replica needs no copy, and a copy from a
- * compute's survivor needs no fence.
+ * Whether the repair raises a fence while a compute is connected. It does not for a stuck replica, which needs no copy.
+ * Nor does it for a copy of the last replica while a compute streams to that.
  */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;

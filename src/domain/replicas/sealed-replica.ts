@@ -15,8 +15,8 @@ import type { Replica } from './replica-state.ts';
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // Only a `restore` with a roster learns of an accepted loss. Without one a person has to lift the seal, and only
-  // trying a pull shows whether that was done.
+  // Only a `restore` with a roster learns that a loss was accepted. Without a roster, a person has to lift the seal,
+  // and the operator finds out whether that was done only by trying a pull.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;

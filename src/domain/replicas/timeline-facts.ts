@@ -15,7 +15,8 @@ import type { Ingested } from '../history/ingested.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
-// What is known of a timeline beyond its last observation. Safety depends on all of it, so it survives a restart.
+// What the operator knows of a timeline besides its last observation. Safety depends on all of it, so it is stored, and
+// survives a restart of the operator.
 
 type Ids = readonly SafekeeperId[];
 
@@ -25,27 +26,37 @@ export interface MemberFacts {
   readonly members: Ids;
   /** The members when all of them last had the timeline. */
   readonly membersWhenWhole: Ids;
-  /** Safekeepers that have had it since then, or may have. */
+  /** Safekeepers that have had the timeline, or may have had it, since all members last had it. */
   readonly holders: Ids;
-  /** Whether it has a membership configuration. */
+  /** Whether the timeline has a membership configuration. */
   readonly isConfigured: boolean;
   readonly deletedOn: Ids;
-  /** Whether the storage controller has reported the deletion. It cannot once the tenant is detached. */
+  /**
+   * Whether the storage controller has reported the timeline's deletion. This is stored because the controller cannot
+   * report it once the tenant is detached.
+   */
   readonly isDeletedAtController: boolean;
-  /** Whether a rescue with seeds is planned or under way. Its exclusions look like deletions. */
+  /**
+   * Whether a rescue with seeds is planned or under way. Members that such a rescue has excluded respond "deleted",
+   * which is then no deletion.
+   */
   readonly needsSeeds: boolean;
-  /** Replicas that lacked their history, or WAL files, when that was last known. */
+  /** The members whose replicas were hollow, and those whose replicas were damaged, when their state was last known. */
   readonly hollow: Ids;
   readonly damaged: Ids;
   /** Members that were replaced, or are being replaced. */
   readonly replaced: Ids;
-  /** Whether their successors have had the timeline. */
+  /** Whether the successors of the `replaced` members have had the timeline. */
   readonly hasMoved: boolean;
-  /** Whether a compute was seen on the successors, or the storage controller has told it. */
+  /**
+   * Whether the compute knows the new members: it was seen on the successors, or the storage controller has told it.
+   */
   readonly computeHasList: boolean;
 }
 
-/** Of a replica that is gone only its commit counts: whatever returns is judged afresh. */
+/**
+ * For a replica that is gone, only its commit position is kept. Whatever replica appears in its place is judged afresh.
+ */
 export type KnownPosition = RecordedReplica | Pick<RecordedReplica, 'commitLsn'>;
 
 /** The facts that change with every commit. */
@@ -77,7 +88,7 @@ const NO_WAL: RecordedReplica = {
   flushLsn: INVALID_LSN,
 };
 
-/** The facts as the planner takes them. */
+/** Converts the stored facts into the input of `planRecovery`. */
 export function recall(
   { hollow }: MemberFacts,
   { baseline, replicas }: Positions,
@@ -93,7 +104,7 @@ export function recall(
   return { recorded, baseline, committedLsn };
 }
 
-/** The member facts after a judged observation, but for replacements. */
+/** Updates the member facts from a judged observation. The facts about replacements are not changed here. */
 export function learnMemberFacts(before: MemberFacts, { plan, members, replicas }: Planned): MemberFacts {
   const idsOf = (fits: (replica: Replica) => boolean) => replicas.filter(fits).map(({ id }) => id);
   const hasGeneration = (members?.membership.generation ?? 0) > 0;
@@ -104,12 +115,13 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     members?.former?.includes(id) === true ||
     (hasGeneration && members?.all.includes(id) === false);
   const holders = [...before.holders, ...idsOf(({ status }) => status !== undefined)].filter((id) => !hasLeft(id));
-  // A replica that does not respond stays what it was.
+  // A replica whose safekeeper does not respond keeps its last state.
   const still = (kind: ReplicaStateKind, known: Ids) =>
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {
     ...before,
-    // Nothing else shows which safekeeper took the place of a replaced one, once `spec.replace` names another.
+    // Keep the last members of a timeline with a replaced member. Once `spec.replace` names another successor, nothing
+    // else shows which safekeeper took that place.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -134,17 +146,18 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
       : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, foreignLsn));
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
-    // Nobody expects of a member what was given up.
+    // If a person has given up commits, a lost member is no longer expected to come back with them.
     const isGivenUp = kept !== undefined && known.commitLsn !== undefined;
     if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(known.commitLsn, kept.commitLsn) : known.commitLsn };
-    // Otherwise a replica that went back would look healthy at its next read.
+    // Keep the old position of a hollow replica. Otherwise a replica that went back would look healthy at its next
+    // read.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
     const { membership, term, lastLogTerm, flushLsn } = status;
     const commitLsn = keptCommit(baseline, status);
     const owedLsn = state === 'Hollow' && isOwed(known, baseline) ? known.commitLsn : INVALID_LSN;
     return { generation: membership.generation, term, lastLogTerm, flushLsn, commitLsn: maxLsn(commitLsn, owedLsn) };
   };
-  // A timeline that was deleted may be created again on purpose.
+  // Forget the baseline of a deleted timeline, because the timeline may be created again on purpose.
   const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
   const isWhole = plan.kind === 'Settled' && baseline !== undefined;
   return {
@@ -153,14 +166,20 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   };
 }
 
-/** A replica that waits for its repair still has the commits that a decision gave up. The replica that replaces it does not owe them. */
+/**
+ * The log's commit position, without the commits that a person has given up. A replica that awaits its repair still has
+ * those, but the replica that replaces it must not be expected to.
+ */
 function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
   if (baseline?.decidedLsn === undefined) return log.commitLsn;
   const { kind, sharedLsn } = relate(baseline, log);
   return kind === 'Other' && sharedLsn < baseline.decidedLsn ? minLsn(log.commitLsn, sharedLsn) : log.commitLsn;
 }
 
-/** A hollow replica that has all of the baseline owes the pageserver's position, until a person gives that up. */
+/**
+ * Stores the owed LSN, usually the pageserver's position, as the commit position of a hollow replica that has all of
+ * the baseline. The replica then stays hollow until it gets there, or until a person gives that WAL up.
+ */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
   const { owedLsn = INVALID_LSN, baseline } = planned;
@@ -178,7 +197,7 @@ export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }
 
-/** Whether a person has forced a donor. A rescue brings its own baseline. */
+/** Whether a person has forced a donor. A rescue's copy does not count, because a rescue sets the baseline itself. */
 function isForced(plan: Plan): boolean {
   const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';
   const decision =
@@ -194,20 +213,27 @@ export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<K
   return { ...fields, startLsn, commitLsn, generation, endLsn, term, terms, readAtMs };
 }
 
-/** The baseline of an earlier release has no terms. What its replicas had committed is the most that is known. */
+/**
+ * Completes a baseline that an earlier release stored without terms. Its end becomes the highest commit that is stored
+ * for any replica.
+ */
 export function migrateBaseline(
   stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,
   replicas: Iterable<KnownPosition>,
 ): Baseline {
   const read = [...replicas].filter((position) => 'term' in position);
   const endLsn = read.reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), stored.commitLsn);
-  // Without a replica no term is known to be too late.
+  // Without a stored replica the last term is unknown. Use the highest possible term, so that no log counts as a later
+  // history.
   const term =
     read.length === 0 ? termAbove(INITIAL_TERM, 2n ** 64n) : read.map((each) => each.lastLogTerm).reduce(maxTerm);
   return { ...stored, endLsn, term, terms: [], readAtMs: 0 };
 }
 
-/** Whether the replicas reached the pageserver's position when they were last read, and it has their commits, so that they need not be read for it. */
+/**
+ * Whether the stored positions agree with the pageserver's: every replica reached the pageserver when it was last read,
+ * and the pageserver has all known commits. The replicas then need not be read again for this comparison.
+ */
 export function isExplained(
   { baseline, replicas }: Positions,
   { lowestLsn, highestLsn, branches = [] }: Ingested,
@@ -220,7 +246,10 @@ export function isExplained(
   );
 }
 
-/** Whether a lost replica had commits of today's history. An old disk that appears in its place without them does not merely lag. */
+/**
+ * Whether a lost replica had commits of today's history. If so, an old disk that appears in its place without those
+ * commits is hollow, and not merely lagging.
+ */
 function isOwed(
   position: KnownPosition,
   baseline: Baseline | undefined,

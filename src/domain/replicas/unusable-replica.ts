@@ -77,8 +77,8 @@ function repairOf({ id }: Replica, flags: string, note?: string) {
 }
 
 /**
- * How to keep computes from creating empty replicas. Empty if the replica has the timeline's configuration, because
- * then it is an old one that was put back.
+ * Advice on how to keep computes from creating empty replicas. Empty if the replica has the timeline's configuration,
+ * because it is then an old replica that was put back, and no compute has created it.
  */
 function describePrevention(hollow: Replica, members: Members): string {
   if (members.membership.generation === 0) {

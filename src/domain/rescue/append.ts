@@ -25,7 +25,8 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // A compute that was elected after the rescue has either adopted the rescue's WAL record, or written its own.
+  // If the term has risen past the rescue's own, a compute was elected since. It has either adopted the rescue's WAL
+  // record, or written its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

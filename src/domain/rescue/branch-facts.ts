@@ -11,17 +11,26 @@ import type { BranchPoint } from '../history/ingested.ts';
 
 /** What is stored about the branches that were built on WAL which this timeline has given up. No later decision resets it. */
 export interface BranchFacts {
-  /** The WAL after this position was given up, and the pageserver has not listed the branches since. */
+  /**
+   * The timeline's WAL after this position was given up. Cleared once the pageserver has listed the timeline's
+   * branches.
+   */
   readonly cutLsn: Lsn | undefined;
-  /** Branches of such WAL and their descendants, each with the id of the rescue that has cut it off. */
+  /**
+   * Branches that begin in WAL that was given up, and their descendants. Each has the id of the rescue that gave up
+   * that WAL.
+   */
   readonly lost: ReadonlyMap<TimelineId, string>;
-  /** Branches that may belong to either history, each with the id that a person's decision has to name. */
+  /**
+   * Branches that may belong to the old or the new history. Each has the id that a person's decision about it has to
+   * name.
+   */
   readonly doubted: ReadonlyMap<TimelineId, string>;
 }
 
 export const NO_BRANCH_FACTS: BranchFacts = { cutLsn: undefined, lost: new Map(), doubted: new Map() };
 
-/** In place of a rescue's id, where the WAL was given up in another way. */
+/** Used instead of a rescue's id if the WAL was given up without a rescue. */
 export const NO_RESCUE = '000000000000';
 
 export function hasBranchFacts({ cutLsn, lost, doubted }: BranchFacts): boolean {
@@ -40,13 +49,16 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
     : { ...withoutDoubts(facts, added), lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
 }
 
-/** Removes deleted branches. A full list stays as it is, because it also stands for branches that it does not name. */
+/**
+ * Removes deleted branches from the lost ones. A list that has reached its maximum length is not shortened, because it
+ * then means that all branches are lost, also those that it does not name.
+ */
 export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) => boolean): BranchFacts {
   if (facts.lost.size >= LOST_BRANCHES_MAX) return facts;
   return { ...facts, lost: new Map([...facts.lost].filter(([id]) => !isDeleted(id))) };
 }
 
-/** The id of a doubt that arises now. */
+/** Makes the id for branches that come into doubt at this time. A person's decision has to name that id. */
 export function doubtAt(wallTimeMs: number): string {
   return Math.floor(wallTimeMs).toString(16).padStart(NO_RESCUE.length, '0');
 }
@@ -67,12 +79,15 @@ export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts
   return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
 }
 
-/** The id of the rescue that has cut off this direct branch, if any. A full list stands for all branches. */
+/**
+ * The id of the rescue that gave up this direct branch's starting point, if any. If the list of lost branches is full,
+ * every branch counts as lost.
+ */
 export function causeOfLoss({ lost }: BranchFacts, branch: TimelineId): string | undefined {
   return lost.get(branch) ?? (lost.size >= LOST_BRANCHES_MAX ? NO_RESCUE : undefined);
 }
 
-/** The position at which the later baseline leaves the earlier one, if Neon has gone on with another history between the two. */
+/** The LSN at which `after` diverges from `before`, if Neon went on with another history between the two baselines. */
 export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined {
   const { replacedBytes, startLsn } = after;
   if (replacedBytes === undefined) return undefined;
@@ -82,9 +97,9 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The position at which a log leaves the baseline, if the pageserver may have taken that log unseen. There are two signs of that.
- * The pageserver stands at the log's end. Or it has restarted since the baseline was read, and is ahead of the log: the disks of
- * a later history can go back too.
+ * The LSN at which a log diverges from the baseline, if the pageserver may have read that log without the operator
+ * noticing. There are two signs of that. The pageserver stands at the log's end. Or it has restarted since the baseline
+ * was read, and is ahead of a log with a later term: the disks of that later history may have gone back in time too.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -110,8 +125,9 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 }
 
 /**
- * Returns the baseline with the furthest branch point, if no member reaches that. A branch point was committed, and nothing else
- * shows a rollback to a moment after the operator's last read. The branches must have been listed before the members were read.
+ * Adds the furthest branch point to the baseline if no member reaches it; otherwise undefined. WAL up to a branch point
+ * was committed. Nothing else shows that disks went back to a moment after the operator's last read. The caller must
+ * list the branches before it reads the members.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,
@@ -121,7 +137,8 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // A streaming compute replaces the missing WAL. The baseline has its term already, so its WAL would pass for the missing one.
+  // If a compute is streaming, count the missing WAL as replaced. The baseline already has that compute's term, so its
+  // new WAL would otherwise be mistaken for the missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

@@ -3,14 +3,18 @@ import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 
-// "Branches" in docs/internals/rescue.md. A branch reads its ancestor at the branch point, whatever history has got there.
+// Which branches a rescue loses ("Branches" in docs/internals/rescue.md). A branch reads its ancestor's data at the
+// branch point, even if a different history has since written up to that LSN.
 
 /** What a timeline's rescue, or the plan for one, says of its branches. */
 export interface LostBranches {
   /** Id of the rescue. */
   readonly rescue: string;
   readonly ids: readonly TimelineId[];
-  /** Until the rescue has ended, a compute or remote storage may still bring their branch points back. */
+  /**
+   * Whether the rescue has ended. Until then, a compute or remote storage may still bring back the WAL up to the branch
+   * points.
+   */
   readonly isFinal: boolean;
 }
 
@@ -21,22 +25,29 @@ export interface BranchLink {
   /** Whether the pageserver has the ancestor up to the branch point, and the operator has judged the ancestor. */
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
-  /** The id of the rescue that has cut the branch off, if any timeline's branch facts name it or its ancestor as lost. */
+  /**
+   * Set if any timeline's `BranchFacts` list this branch or its ancestor as lost: the id of the rescue that gave up the
+   * branch point.
+   */
   readonly lostWith: string | undefined;
 }
 
-/** Why a branch cannot go on. With `lostWith` it is lost. Without, it waits until `ancestor` has the branch point again. */
+/**
+ * Why a branch cannot go on. If `lostWith` has a rescue's id, that rescue has lost the branch. Otherwise the branch
+ * waits until `ancestor` has the WAL up to the branch point again.
+ */
 export interface Ancestry {
   readonly ancestor: TimelineId | undefined;
   readonly lostWith: string | undefined;
 }
 
-/** A list of this length stands for all branches. */
+/** The most lost branches that are stored. A list of this length means that all of the timeline's branches are lost. */
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Undefined if all ancestors are sound. `storedWith` is the rescue that the branch has stored as the cause of its loss. That
- * outlives the ancestor's object, and only the same rescue can take it back.
+ * Says why a branch cannot go on; undefined if all its ancestors are sound. `storedWith` is the id of the rescue that
+ * the branch itself has stored as the cause of its loss. It still counts after the ancestor's object is deleted, and
+ * only that same rescue can take it back.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>

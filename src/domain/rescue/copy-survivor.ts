@@ -23,7 +23,10 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
   return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
 }
 
-/** Whether a crash would take the pageserver to before the survivor's start, or to where it could take another replica's history. */
+/**
+ * Whether a crash could take the pageserver back to an LSN before the survivor's start, or to one from which it could
+ * read another replica's history.
+ */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
   const { uploadedLsn, lowestLsn } = pageserver;
@@ -76,8 +79,8 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Has a person move away a replica with the history that was given up. A `restore` that is run by hand knows of no decision, so
- * it repairs nothing while a peer has that history.
+ * Asks a person to move away a replica that has the history which was given up. A `restore` that is run by hand does
+ * not know of the decision, so it repairs nothing while a peer has that history.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;

@@ -5,7 +5,7 @@ import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { hasLastWriter } from './last-commits.ts';
 import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
 
-// What a person says about a rescue, and when nobody has to.
+// Parses and judges a person's decision about a rescue, and says when a rescue may begin without one.
 
 /**
  * The parsed annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. The id is a
@@ -66,8 +66,9 @@ export function mayObject(decision: Pick<RescueDecision, 'order'> | undefined): 
 }
 
 /**
- * `Decided`: the person has agreed to exactly this plan, and to all that it gives up. `Open`: the plan may still become the one that
- * was meant, because a pageserver or a member is away. `Void`: it must never count again.
+ * Compares a decision with the current plan. `Decided`: the person has agreed to exactly this plan, and to all that it
+ * gives up. `Open`: the plan may still become the one that was meant, because a pageserver or a member is unreachable.
+ * `Void`: the decision is for another plan, and must never count again.
  */
 export function judgeDecision(
   { timelineId }: TenantTimelineId,

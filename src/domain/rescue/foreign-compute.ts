@@ -8,10 +8,11 @@ import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 
-// A compute whose history the pageserver does not have. A rescue must not take it over.
+// Recognizes a *foreign* compute: one that writes a history which the pageserver does not have. A rescue must not take
+// it over.
 
 export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'baseline' | 'ingested' | 'nowMs'> {
-  /** As the ordinary plan has judged them. */
+  /** The replicas, as `planRecovery` has judged them. */
   readonly replicas: readonly Replica[];
   readonly pageserver: PageserverAnswer;
   /** Time in ms for which the pageserver's position has been the same. */
@@ -22,22 +23,23 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
 export const REFILL_STALL_MS = 5_000;
 
 /**
- * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The baseline shows
- * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more. Or the
- * pageserver does, by having other commits.
+ * The term of a compute that has started on outdated replicas, and so acknowledges commits that no pageserver reads.
+ * There are three signs. Its log contradicts the baseline, which shows only if the baseline is recent enough. Or it has
+ * nothing more to send, although the pageserver has more WAL. Or the pageserver has other commits than its log.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // The history that Neon has gone on with may repeat a term of the replaced one.
+  // Logs of the history that Neon has gone on with are not foreign, even if they repeat a term of the replaced history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
-  // After a crash the pageserver can return to the replaced history, on a disk that still has it.
+  // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
   const reaching = logs.filter((log) => pageserver.kind === 'Position' && reachesPageserver(log, pageserver));
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // A new compute on such disks passes the pageserver's position too, but cannot move it.
+  // A new compute that starts on those old disks also writes past the pageserver's position, but the pageserver does
+  // not accept its WAL.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -46,18 +48,21 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline) &&
     !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
-  // Of several, only the last can still have its compute.
+  // If several logs are foreign, only the latest one can still have a running compute.
   return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)))
     ?.lastLogTerm;
 }
 
-/** A compute that writes again no longer ends before the pageserver. It stays foreign unless the pageserver takes its WAL. */
+/**
+ * Keeps the foreign term of the earlier plan, unless the pageserver has accepted that term's WAL. A foreign compute
+ * that writes again passes the pageserver's position, and would no longer be recognized.
+ */
 export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Term | undefined): Term | undefined {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier);
   return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
 }
 
-/** A term that the baseline lacks begins within the pageserver's WAL, and the pageserver has other WAL than that term wrote. */
+/** Whether the pageserver has other WAL than this log, at a position that a term newer than the baseline wrote. */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
@@ -69,10 +74,12 @@ function endsBeforePageserver(
   { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
 ): boolean {
   const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // A compute that refills a replica tells it that all members once had more.
+  // A compute that is still refilling a replica is not foreign. It has told the replica a `peerHorizonLsn` past the
+  // replica's end.
   const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
   if (pageserver.kind !== 'Position' || !isLevel) return false;
-  // A newer position than the replicas' reads may be ahead of any busy timeline.
+  // Prefer the position that was read before the replicas. A later one may be ahead of the replicas of any busy
+  // timeline.
   const { highestLsn } = ingested ?? pageserver;
   return replicas.every(
     ({ id, status }) =>

@@ -5,7 +5,7 @@ import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.t
 // Whether commits may have followed the operator's last read ("The last commits" in docs/internals/rescue.md). The baseline is
 // always older than the loss, so a plan that keeps all of it may still give commits up.
 
-/** The last read of a quorum that nobody was writing to. */
+/** The last read in which the operator saw a quorum of the replicas and no writing compute. */
 export interface Rest {
   /** Wall time. */
   readonly atMs: number;
@@ -13,7 +13,10 @@ export interface Rest {
 }
 
 export interface Watch {
-  /** Only a read by this process counts: a stored time does not show that anybody has watched since. */
+  /**
+   * Only a read by this operator process counts. A stored time would not show that any operator has watched the
+   * timeline since.
+   */
   readonly lastRead: Rest | undefined;
   /** Time in ms in which every timeline is read once. */
   readonly roundMs: number;
@@ -21,10 +24,13 @@ export interface Watch {
   readonly wallTimeMs: number;
 }
 
-/** Time for pods to come back and show their loss. */
+/** How long a loss may stay unnoticed, while the pods restart and cannot be read. */
 const UNSEEN_MS_MAX = 3 * 60_000;
 
-/** Whether the timeline was read shortly before its loss showed, and a pageserver that has run since has seen no later WAL. */
+/**
+ * Whether the timeline was read while idle shortly before its loss was noticed, and the pageserver has neither
+ * restarted nor seen later WAL since.
+ */
 export function wasAtRest(plan: RescuePlan, { lastRead, roundMs, pageserverStartedMs, wallTimeMs }: Watch): boolean {
   return (
     lastRead !== undefined &&
@@ -44,8 +50,8 @@ export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
 }
 
 /**
- * Whether the compute that wrote last has connected since the loss. A survivor does not show that: it lists a dead compute for
- * minutes.
+ * Whether the compute that wrote last has connected to an outdated or empty replica since the loss. A connection to a
+ * survivor is no evidence, because a safekeeper goes on listing a dead compute for minutes.
  */
 export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;

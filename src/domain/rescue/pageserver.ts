@@ -8,9 +8,12 @@ export interface PageserverPosition extends Ingested {
   readonly uploadedLsn: Lsn;
   /** Whether no shard would go back in a crash. */
   readonly isUploaded: boolean;
-  /** Whether Postgres can start here. It can where the previous WAL record is known, or where a branch begins. */
+  /**
+   * Whether Postgres can start at this position. It can if the pageserver knows the previous WAL record, or if the
+   * timeline is a branch that begins here.
+   */
   readonly isStartable: boolean;
-  /** Major version. */
+  /** The major version of Postgres. */
   readonly pgVersion: number;
   /** Wall time at which the pageserver of shard 0 has started. */
   readonly startedMs?: number | undefined;

@@ -3,10 +3,10 @@ import type { Baseline } from '../history/record.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import type { Seed } from './seed.ts';
 
-// Which partial segments in remote storage continue a seed ("A rescue" in docs/internals/rescue.md). Nobody deletes those of a
-// lost disk, so there may be some of every history that the timeline has had.
+// Which partial segments in remote storage continue a seed ("A rescue" in docs/internals/rescue.md). Nobody deletes the
+// partial segments of a lost disk, so the bucket may have some from every history that the timeline has had.
 
-/** What the name of a partial segment says of the log that it is from. */
+/** What the file name of a partial segment says about the replica that uploaded it. */
 export interface UploadedLog {
   /** The term that wrote its last WAL record. */
   readonly term: Term;
@@ -18,19 +18,24 @@ type Start = Pick<Seed, 'lsn' | 'term' | 'foreignTerm'>;
 
 /** Whether nothing in the segment's name contradicts the baseline. */
 export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | undefined): boolean {
-  // A relay names no writer, and has only copied another upload.
+  // Leave out a relay's upload, which has no term and is only a copy of another upload. Also leave out the uploads of a
+  // foreign compute.
   if (log.term === INITIAL_TERM || log.term === seed.foreignTerm) return false;
   if (baseline === undefined) return true;
   const { terms, term, endLsn, rescue } = baseline;
   const ofRescue = rescue !== undefined && terms.length === 0 ? term : INITIAL_TERM;
   if (log.term < (terms.findLast(({ lsn }) => lsn <= seed.lsn)?.term ?? ofRescue)) return false;
-  // A later leader begins after all that was committed, and an earlier one commits nothing where the next leader has written.
+  // A leader after the baseline's term begins after all of the baseline's commits. An earlier leader cannot have
+  // committed past the start of the next term.
   if (log.term > term) return log.flushLsn >= endLsn;
   const next = terms.find((each) => each.term > log.term);
   return next === undefined || minLsn(log.commitLsn, log.flushLsn) <= next.lsn;
 }
 
-/** How far the segment's WAL may be used. Its uncommitted end counts only if no later leader is known, which may have replaced it. */
+/**
+ * How far the segment's WAL may be used. Its uncommitted end is used only if no later term is known, because a later
+ * leader may have replaced that end.
+ */
 export function soundEndOf(
   log: UploadedLog,
   others: readonly UploadedLog[],

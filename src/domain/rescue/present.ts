@@ -21,7 +21,7 @@ export function isSilent({ answer }: Present): boolean {
   return answer?.kind !== 'Status' && answer?.kind !== 'NotFound';
 }
 
-/** Whether the member has had its replica, unchanged, for that long. */
+/** Whether the member's response and the end of its WAL have stayed the same for `durationMs`. */
 export function hasWaited({ memory, observation, nowMs }: RescueInput, id: SafekeeperId, durationMs: number): boolean {
   return Math.min(sameAnswerForMs(memory, observation, id, nowMs), unmovedForMs(memory, id, nowMs)) >= durationMs;
 }

@@ -3,14 +3,14 @@ import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-// Whole segments name no term, and neither does a pageserver. So only the baseline can show that remote storage may not continue
-// the pageserver's history ("A rescue" in docs/internals/rescue.md).
+// Decides whether the WAL in remote storage may belong to another history than the pageserver's ("A rescue" in
+// docs/internals/rescue.md). Neither whole segments nor a pageserver name a term, so this rests on the baseline.
 
 /** The pageserver's position, and the time of its last commit by the compute's clock. */
 export interface LastCommit {
   readonly lsn: Lsn;
   readonly atMs: number;
-  /** NaN when the pageserver does not say. */
+  /** Wall time at which the pageserver started; NaN if it does not say. */
   readonly pageserverStartedMs: number;
 }
 
@@ -22,11 +22,15 @@ export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommi
   if (baseline === undefined) return false;
   const { replacedBytes = 0n, replacedEndLsn, commitLsn, readAtMs } = baseline;
   if (replacedBytes > 0n || replacedEndLsn !== undefined) return true;
-  // No commit of the recorded history is younger than the baseline.
+  // Every commit within the baseline was made before the baseline was read. A later commit at such an LSN is from
+  // another history.
   return last !== undefined && readAtMs > 0 && last.lsn <= commitLsn && last.atMs > readAtMs + CLOCK_LEAD_MS_MAX;
 }
 
-/** Whether that term has committed past the segment of `position`, and so has overwritten its upload. */
+/**
+ * Whether `term` has committed past the end of the segment that contains `position`, and so has overwritten that
+ * segment in remote storage.
+ */
 export function hasFilledSegment(
   replicas: readonly Pick<Replica, 'status'>[],
   term: Term | undefined,
@@ -38,7 +42,10 @@ export function hasFilledSegment(
   );
 }
 
-/** The last commit of a foreign term that a rescue gives up, if its segments stay in remote storage after the seeds. */
+/**
+ * The last commit of a foreign compute that the rescue gives up, if that compute has uploaded segments past the seeds'
+ * position. They stay in remote storage.
+ */
 export function foreignUploadEnd(
   replicas: readonly Pick<Replica, 'status'>[],
   rescue: { readonly phase: string; readonly lsn: Lsn; readonly foreignTerm: Term | undefined } | undefined,

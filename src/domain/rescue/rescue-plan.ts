@@ -22,37 +22,49 @@ import { isBeyond, isRelay, isSeed } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/rescue.md).
 
-/** What a rescue knows beyond the input of an ordinary plan. */
+/** What a rescue knows in addition to the input of `planRecovery`. */
 export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
   readonly timeline: TenantTimelineId;
   readonly wallTimeMs: number;
   readonly members: Members;
   /** Safekeepers that a person has declared gone for good. */
   readonly replaced?: readonly SafekeeperId[] | undefined;
-  /** As the stored plan has it. */
+  /** The pageserver's last commit, as it is stored with the rescue's plan. */
   readonly lastCommit?: LastCommit | undefined;
-  /** End of the whole segments in remote storage after every replica; 0 without any. Undefined when no replica could look. */
+  /**
+   * Where the whole segments in remote storage end, if that is after the end of every replica; otherwise 0. Undefined
+   * if no safekeeper could check.
+   */
   readonly remoteLsn: Lsn | undefined;
   /** Whether the record at the pageserver's position ends after the relay's WAL, by the length in its header. */
   readonly isNextRecordCut?: boolean | undefined;
-  /** The configuration that a new replica needs; undefined when there is one, and it is not known. */
+  /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
   readonly membership: Membership | undefined;
   /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
   readonly managed: readonly SafekeeperId[];
-  /** Those of them whose pod would not come back. */
+  /** The `managed` members whose pod would not come back after a restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
-  /** Those of them whose `restore` can list remote storage, and so finds partial segments. */
+  /** The `managed` members whose `restore` can list remote storage, and so finds partial segments. */
   readonly readers?: ReadonlyMap<SafekeeperId, StorageReader> | undefined;
-  /** The end of the replica that a member's seal has replaced, where its pod reports that. */
+  /** For each sealed member: where the replica that `restore` moved to quarantine ends, if the pod reports that. */
   readonly quarantined?: ReadonlyMap<SafekeeperId, Lsn | undefined> | undefined;
-  /** Managed members that may have such a replica unreported. The latest disk comes last. */
+  /**
+   * The `managed` members that may have a replica in quarantine which their pod has not reported. The member with the
+   * most recent disk comes last.
+   */
   readonly uninspected?: readonly SafekeeperId[] | undefined;
-  /** Whether a member never creates a timeline again from which it was excluded, until it is restarted. */
+  /**
+   * Whether a member runs a Neon so old that, after an exclusion, it cannot create the timeline again until it is
+   * restarted.
+   */
   readonly hasLastingTombstones?: boolean | undefined;
-  /** Set if the pageserver is beyond its upload by records without data alone. `Needed`: dropping them would cut a branch off. */
+  /**
+   * Set if all WAL that the pageserver has not uploaded consists of records that change no data. `Needed`: a branch
+   * begins within them, so they must not be dropped.
+   */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
   readonly ancestry?: Ancestry | undefined;
-  /** The annotation, unless it was handled. */
+  /** A person's decision from the rescue annotation, unless the operator has already handled it. */
   readonly decision?: { readonly id: string; readonly order: RescueOrder } | undefined;
 }
 
@@ -60,13 +72,13 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
 export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'KeepBranch' | 'SkipPartialSegments' | 'Unclear';
 
 export interface StorageReader {
-  /** False while only the `restore` of its next pod would have access. */
+  /** False while the running pod's `restore` lacks access to remote storage, and only the next pod would have it. */
   readonly hasAccess: boolean;
-  /** Why its last start could not read the timeline's remote WAL. */
+  /** Why `restore` could not read the timeline's WAL in remote storage at the pod's last start. */
   readonly problem: string | undefined;
 }
 
-/** What no rescue can mend, or not yet. */
+/** Why a rescue cannot go on, for good or for the moment. */
 export type RescueRefusal =
   | 'PageserverNotNamed'
   | 'PageserverUnreachable'
@@ -85,11 +97,13 @@ export interface RescuePlan {
   readonly id: string;
   /** The replica that is copied. Without one the timeline goes on at the pageserver's position. */
   readonly survivor: SafekeeperId | undefined;
-  /** A replica that is not copied, but from which the pageserver takes its WAL first. */
+  /** A replica that is not copied. The pageserver reads its WAL before the seeds are created. */
   readonly source: SafekeeperId | undefined;
-  /** Where it goes on, at least. */
+  /** The LSN at which the timeline goes on. It may become later if more WAL turns up. */
   readonly lsn: Lsn;
-  /** The least that the decision keeps; 0 in a rescue that an earlier release has begun. */
+  /**
+   * The LSN up to which the person's decision promises to keep the WAL. 0 in a rescue that an earlier release began.
+   */
   readonly keepLsn: Lsn;
   /** Branches that begin after `lsn`, or in a history that was replaced. */
   readonly lostBranches: readonly TimelineId[];
@@ -101,20 +115,25 @@ export interface RescuePlan {
   readonly remoteLsn: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are planted. */
   readonly readsPartialSegments: boolean;
-  /** Whether a compute has shown its term on a replica. On sealed replicas none can. */
+  /** Whether a compute has shown its term to a replica since the loss. A compute cannot do that on a sealed replica. */
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
   readonly foreignTerm: Term | undefined;
-  /** Known commits before `lsn`, in whose place the timeline has other WAL. */
+  /** How many bytes of known commits before `lsn` have been replaced by other WAL. */
   readonly replacedBytes: bigint;
-  /** Members that may have more. A person has to give them up. */
+  /**
+   * Members that are unreachable or cannot load their replica, and so may have more WAL. A person has to give them up.
+   */
   readonly absent: readonly SafekeeperId[];
-  /** Members whose outdated WAL can only be deleted. A person has to allow that. */
+  /**
+   * Members whose outdated replica has to be deleted, because no `restore` can move it to quarantine. A person has to
+   * allow that.
+   */
   readonly deletes: readonly SafekeeperId[];
   readonly refusal: RescueRefusal | undefined;
 }
 
-/** The plan or the abandoned rescue that the status has. */
+/** The plan, or the abandoned rescue, that is stored in the timeline's status. */
 export type EarlierPlan = Pick<
   RescuePlan,
   'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches' | 'foreignTerm'
@@ -127,12 +146,15 @@ const RESCUED: ReadonlySet<string> = new Set([
   'StormBrake',
   'RecoveryDisabled',
   'WaitingForWitnesses',
-  // Their repair needs a member that is away, which may never return.
+  // Repairing these replicas needs a member that is unreachable, and that member may never return.
   'ReplicaHollow',
   'ReplicaDamaged',
 ]);
 
-/** Whether too few witnesses are left for any recovery, and not only because members are away. */
+/**
+ * Whether too few witnesses are left for a recovery, and at least one replica is known to be lost or bad. Unreachable
+ * members alone call for no rescue.
+ */
 export function needsRescue({ plan, members, replicas }: Planned): boolean {
   return (
     'reason' in plan &&
@@ -143,7 +165,10 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
   );
 }
 
-/** A pure function. `salt` is the last decision that was handled, so that it fits no later loss. */
+/**
+ * Plans a rescue, as a pure function. `salt` is the last decision that was handled. It goes into the plan's id, so that
+ * an old decision never fits a later loss.
+ */
 export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
   const input = withoutMixedStorage(given);
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
@@ -169,7 +194,8 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // WAL after a gap grows while its compute writes. The only decision, to retire the timeline, deletes none of it.
+  // Leave `committedLsn` out of the id here, because WAL after a gap grows while its compute writes. That is safe: the
+  // only possible decision is to retire the timeline, which deletes no WAL.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
@@ -182,7 +208,10 @@ function withoutMixedStorage(input: RescueInput): RescueInput {
 
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
 
-/** The id binds the timeline, the least that it keeps, and all that is given up. It stays while a plan only gains WAL. */
+/**
+ * The plan's id: a hash of the timeline, the lowest LSN that is kept, and all that is given up. The earlier id is kept
+ * if the plan has only gained WAL.
+ */
 function identify(
   { timeline, members, replicas, decision }: RescueInput,
   plan: Draft,
@@ -203,13 +232,15 @@ function identify(
   const idOf = (keepLsn: Lsn, lsn = plan.lsn, from = survivor) =>
     hash([...boundAt(lsn, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
   if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
-  // Release 0.1.1 bound less. A decision that was given for the plan that it has stored still counts.
+  // Release 0.1.1 hashed fewer fields into the id. A decision for a plan that it has stored still counts.
   const isOfRelease =
     decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
-  // Under a writing compute, its replicas take turns in being the most advanced.
+  // While a compute writes, a different replica may be the most advanced at each read. So a change of survivor within
+  // one term keeps the id.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
-  // The gain is either new commits, or a part of the loss.
+  // The WAL that was gained is either new commits, or WAL that the earlier plan listed as lost. Try the id for both
+  // cases.
   const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
     equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
   );
@@ -218,7 +249,10 @@ function identify(
     : { id: idOf(plan.lsn), keepLsn: plan.lsn };
 }
 
-/** A branch point was committed, and so was a position that the pageserver has lost since. */
+/**
+ * The furthest LSN that is known to have been committed. That includes branch points, and a position that the
+ * pageserver once had and has lost since.
+ */
 function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earlier: EarlierPlan | undefined): Lsn {
   const { replicas, baseline, pageserver } = input;
   const known = replicas.flatMap(({ status }) =>
@@ -235,7 +269,10 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   return [recordedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
 }
 
-/** The plan gives up all commits of a foreign compute. Counting each new one would void every decision. */
+/**
+ * Whether `committedLsn` is a commit of a foreign compute. The plan gives up all of those anyway, and counting each new
+ * one would change the plan's id and void every decision.
+ */
 function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
   return [...recorded.values()].some(
     (each) => each.commitLsn === committedLsn && each.lastLogTerm === earlier?.foreignTerm,
@@ -243,8 +280,9 @@ function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: Earli
 }
 
 /**
- * A replica is copied only if that gives up nothing that seeds could keep, and keeps nothing that was never committed. Otherwise
- * the pageserver takes what it has of the history. Without a pageserver there is no such choice.
+ * Chooses how the best replica is used. It is copied as the survivor only if that gives up nothing that seeds could
+ * keep, and keeps nothing that was never committed. Otherwise it is the source: the pageserver reads its usable WAL.
+ * Without a pageserver it is always copied.
  */
 function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
@@ -258,20 +296,24 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return none;
-  // Only seeds show whether the compute that brings a branch point back is the old one. None does once its history was replaced.
+  // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a
+  // compute is the old one. No compute can do so once the history was replaced.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
   return isFed ? { ...none, source: best.id, lsn: endLsn } : copy;
 }
 
-/** Once another history has passed a branch point, only the earlier plan knows of that branch. */
+/**
+ * The branches that the plan loses. Once another history has written past a branch point, only the earlier plan shows
+ * that this branch is lost.
+ */
 function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
   const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';
   const beyond = branchesBeyond(pageserver, lsn).map(({ timelineId }) => timelineId);
   return [...new Set([...beyond, ...(isKept ? (earlier?.lostBranches ?? []) : [])])].sort().slice(0, LOST_BRANCHES_MAX);
 }
 
-/** Committed WAL that is known to be nowhere, unless a running compute has it. */
+/** How many bytes of committed WAL are known to be lost, unless a running compute still has them. */
 export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'remoteLsn' | 'replacedBytes'>): bigint {
   const { committedLsn, lsn, remoteLsn, replacedBytes } = plan;
   const kept = maxLsn(lsn, remoteLsn ?? INVALID_LSN);
@@ -279,8 +321,8 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 }
 
 /**
- * The most advanced replica from which the timeline can go on. What the operator remembers does not count against it: it may
- * be the most that still exists. Without a pageserver nothing shows that, so it has to be a witness.
+ * The most advanced replica from which the timeline can go on. A replica that has less than the baseline qualifies too,
+ * because it may be the most that still exists. Without a pageserver to compare with, only a witness qualifies.
  */
 function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
@@ -289,11 +331,11 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
     if (status === undefined || state === 'Damaged' || isRelay(status) || awaitsPageserver(replica, recorded, ingested))
       return [];
     const flushLsn = soundEnd(baseline, status);
-    // Terms in which nothing was written do no harm.
+    // A replica is not excluded for an unknown term in which nothing was written.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
     if (isOther || differsFromPageserver(status) || (status.lastLogTerm === foreignTerm && !isWitness(replica)))
       return [];
-    // A seed that an earlier rescue has left has nothing to give.
+    // Skip a seed that an earlier rescue has left, because it has no WAL.
     if (isSeed(status, { lsn: status.timelineStartLsn, relayUntilLsn: undefined }) && !isWitness(replica)) return [];
     const fits =
       pageserver.kind === 'Position' ? reachesPageserver({ ...status, flushLsn }, pageserver) : isWitness(replica);
@@ -306,8 +348,10 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If it may lag, nobody knows
- * how far the others got. Without `restore` looking there deletes the replica, which takes commits that are known to fill the segment.
+ * Whether remote storage may have more of the segment in which the replica ends. A safekeeper reads its own file
+ * instead of that remote segment, and a copy of the replica would overwrite the segment. If the replica may lag, nobody
+ * knows how far the others got. Without `restore`, checking the remote segment means deleting the replica, so this is
+ * true only if known commits fill the segment.
  */
 function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;
@@ -316,7 +360,10 @@ function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: L
   return committedLsn > endLsn || (remoteLsn === undefined && mayLagUnseen(input, replica));
 }
 
-/** The pageserver would show the lag, unless it has restarted since. That matters where safekeepers upload their WAL. */
+/**
+ * Whether the replica may lag without the pageserver showing it, because the pageserver has restarted since its last
+ * commit. That matters only where safekeepers upload their WAL.
+ */
 function mayLagUnseen({ lastCommit, baseline }: RescueInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;
   if (lastCommit === undefined || backupLsn <= timelineStartLsn || replica.compute === 'Streaming') return false;
@@ -358,7 +405,7 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // Remote WAL that the rescue will leave out closes no gap.
+  // WAL in remote storage cannot close a gap before a replica's start if the rescue will not use that WAL.
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (
@@ -370,7 +417,8 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   const needsExclusion = ({ id, status }: Replica) =>
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
-  // Remote WAL may still change the position, and a running compute levels the shards.
+  // Do not refuse yet if remote WAL may still change the position, or if a running compute can bring all shards to the
+  // same position.
   const isFinal =
     plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !plan.hasCompute && plan.source === undefined;
   return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;

@@ -18,7 +18,7 @@ import { abandon, enter, retire } from './transitions.ts';
 /** Refusals after which the timeline cannot go on under its id. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);
 
-/** A pure function. Undefined when the rescue has ended, and nothing is left to do. */
+/** The rescue's next step, as a pure function. Undefined when the rescue has ended, and nothing is left to do. */
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const step =
     resetGeneration(input, rescue) ??
@@ -83,7 +83,10 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
   return FINAL.has(refusal) || refusal === 'NotOnPageserver';
 }
 
-/** Resumes a finished rescue when a compute shows itself. One that caches the safekeepers' addresses may reach them much later. */
+/**
+ * Resumes a finished rescue when the old compute connects. A compute that caches the safekeepers' addresses may reach
+ * them much later.
+ */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
     ? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed, startedMs: input.wallTimeMs })
@@ -98,7 +101,7 @@ function resetGeneration({ observation }: RescueInput, rescue: Rescue): RescueSt
   return { kind: 'ResetGeneration', id: borrowed.id, lsn: borrowed.status.timelineStartLsn, writer, vote: writer };
 }
 
-/** What ends or holds a rescue, whatever its phase. */
+/** The step that ends the rescue or makes it wait, whatever its phase; undefined if there is none. */
 function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const { pageserver, decision, ancestry } = input;
   if (!isUnderWay(rescue)) return undefined;
@@ -112,8 +115,8 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * Puts `checkpoint_timeout` back before any step that does not belong to an upload. A wait for the replay belongs to one: an
- * operator that has just started repeats that wait before it goes on with the upload.
+ * Puts `checkpoint_timeout` back before any step that is not part of forcing an upload. Waiting for the replay counts
+ * as part of it, because an operator that has just started repeats that wait before it goes on with the upload.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =
@@ -122,7 +125,10 @@ function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefine
   return stays ? undefined : { kind: 'ResetCheckpointTimeout' };
 }
 
-/** Has a person clear the rescue's tombstones before it is abandoned. Afterwards they would pass for the timeline's deletion. */
+/**
+ * Before a rescue is abandoned, asks a person to clear the tombstones that its exclusions have left. Without the
+ * rescue, they would be mistaken for a deletion of the timeline.
+ */
 function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   if (step?.kind !== 'SaveState' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline')
     return undefined;

@@ -5,9 +5,10 @@ import { survivorDecision } from '../recovery/proposal.ts';
 import type { Term } from '../term.ts';
 import type { RescuePlan, RescueRefusal } from './rescue-plan.ts';
 
-// The state of a rescue that was decided: its way, its phase, and what holds in each phase. An invariant says what the rescue had
-// seen when it entered the phase. Disks and pageservers can fail afterwards, so each step checks again what it relies on.
-// transitions.ts has the moves between phases, and api/stored-rescue.ts the form in the status.
+// The state of a rescue that was decided. A rescue takes one of two *ways*: it copies a survivor, or goes on from the
+// pageserver. The comment on each phase says what the rescue had seen when it entered that phase. Disks and pageservers
+// can fail afterwards, so each step checks again what it relies on. transitions.ts has the moves between phases, and
+// api/stored-rescue.ts the form in the status.
 
 export type Rescue = SurvivorRescue | PageserverRescue;
 export type RescuePhase = Rescue['phase'];
@@ -22,7 +23,7 @@ export type PageserverRescueIn<Phase extends PageserverPhase['phase']> = Extract
 
 type SeedPlan = Pick<RescuePlan, 'source' | 'deletes' | 'readsPartialSegments'>;
 
-/** What every rescue has: the plan that was decided, as far as it concerns both ways. */
+/** What every rescue has: the fields of the decided plan that matter both with a survivor and with seeds. */
 export interface CommonFacts extends Omit<RescuePlan, 'refusal' | 'survivor' | keyof SeedPlan> {
   /** Wall time at which the rescue began. */
   readonly startedMs: number;
@@ -38,7 +39,10 @@ export interface CommonFacts extends Omit<RescuePlan, 'refusal' | 'survivor' | k
 export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
-  /** What the rescue had learned if it began on the other way, and then chose to copy its source. */
+  /**
+   * Set if the rescue set out to create seeds, and then chose to copy its source instead: what it had learned until
+   * then.
+   */
   readonly detour: Detour | undefined;
 }
 
@@ -48,8 +52,8 @@ export type SurvivorPhase =
   /** The pageserver uploads its position, if a crash would take it to WAL that the survivor lacks. No replica has been changed. */
   | { readonly phase: 'Uploading' }
   /**
-   * The survivor ended at `lsn`, which is at least `keepLsn`, and the baseline is now its history. The ordinary plan copies it.
-   * The rescue can no longer be cancelled.
+   * The survivor ended at `lsn`, which is at least `keepLsn`, and the baseline is now its history. `planRecovery`
+   * copies the survivor. The rescue can no longer be cancelled.
    */
   | ({ readonly phase: 'Copying' } & Quorum)
   /** Every member is a witness, except those that the decision has given up. */
@@ -57,7 +61,10 @@ export type SurvivorPhase =
   | (Ended & Quorum);
 
 interface Quorum {
-  /** Whether a majority has had the survivor's history. It may have committed more since, which the decision does not give up. */
+  /**
+   * Whether a majority of the members has had the survivor's history. That majority may have committed more since, and
+   * the decision does not give up those commits.
+   */
   readonly hadQuorum: boolean;
 }
 
@@ -65,11 +72,17 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
   readonly way: 'Pageserver';
   /** The term of the compute that wrote last, as far as that is known. The seeds name it as their writer. */
   readonly term: Term;
-  /** The baseline's fingerprint when the rescue began. The baseline itself follows the first compute that writes to the seeds. */
+  /**
+   * The baseline's fingerprint when the rescue began. It is kept here because the baseline changes as soon as a compute
+   * writes to the seeds.
+   */
   readonly lastCommits: Fingerprint | undefined;
   /** Undefined while no running compute has shown itself. */
   readonly compute: ComputeState | undefined;
-  /** Whether `lsn` lies after WAL records without data. The pageserver never uploads those, so the rescue does not wait for that. */
+  /**
+   * Whether the last WAL records before `lsn` change no data. The pageserver never uploads such records, so the rescue
+   * does not wait for their upload.
+   */
   readonly keepsEmptyRecords: boolean;
 }
 
@@ -108,8 +121,8 @@ export type PageserverPhase =
 
 interface Replay {
   /**
-   * Whether the pageserver has had all that remote storage could give it. If not, the rescue looks there again when it returns to an
-   * upload. From `Seeding` on it is false only if a compute was elected before the replay had ended.
+   * Whether the pageserver has read all usable WAL in remote storage. If not, the rescue checks remote storage again
+   * after its next upload. From `Seeding` on, this is false only if a compute was elected before the replay had ended.
    */
   readonly isReplayed: boolean;
 }
@@ -119,7 +132,10 @@ interface OwnRecord {
   readonly ownTerm: Term | undefined;
 }
 
-/** Both keep what the last phase knew, for the status. Neither leads to another phase. */
+/**
+ * The two phases of a rescue that ended without success. They keep the fields of the last phase for the status, and no
+ * phase follows them.
+ */
 export type Ended =
   /** The rescue was cancelled, or what is left of the timeline has changed. Going on takes a new plan and a new decision. */
   | { readonly phase: 'Abandoned' }
@@ -146,13 +162,16 @@ export function isUnderWay(rescue: { readonly phase: RescuePhase } | undefined):
   return rescue !== undefined && !['Done', 'Abandoned', 'Retired'].includes(rescue.phase);
 }
 
-/** Whether the pageserver has had all that remote storage could give it. */
+/** Whether the pageserver has read all usable WAL in remote storage. */
 export function hasReplayed(rescue: Rescue): boolean {
   if (rescue.way === 'Survivor') return rescue.detour?.isReplayed === true;
   return 'isReplayed' in rescue ? rescue.isReplayed : rescue.phase === 'Finalizing';
 }
 
-/** Whether a replica that begins at `lsn` may be this rescue's seed. In the other phases `lsn` may still move. */
+/**
+ * Whether a replica that begins at `lsn` may be this rescue's seed. It cannot be in the phases in which `lsn` may still
+ * change.
+ */
 export function mayHaveSeeds({ phase }: PageserverRescue): boolean {
   return phase !== 'Uploading' && phase !== 'Feeding' && phase !== 'Finalizing';
 }
@@ -167,18 +186,24 @@ export function awaitsCompute(rescue: Rescue): boolean {
   );
 }
 
-/** The bytes by which the old compute is recognized, if they lie in the WAL that a compute sends to the seeds. */
+/**
+ * The fingerprint by which the old compute is recognized. Undefined if its bytes begin before the seeds, because a
+ * compute does not send those again.
+ */
 export function awaitedCommits(rescue: Rescue | undefined): Fingerprint | undefined {
   if (rescue?.phase !== 'Resuming' || rescue.lastCommits === undefined) return undefined;
   return rescue.lastCommits.fromLsn >= rescue.lsn ? rescue.lastCommits : undefined;
 }
 
-/** The value by which `restore` and the ordinary plan know that the loss is accepted. */
+/** The value that tells `restore` and `planRecovery` that a person has accepted the loss. */
 export function acceptanceOf(rescue: Rescue): string {
   return rescue.way === 'Survivor' ? survivorDecision(rescue.survivor) : rescue.id;
 }
 
-/** Whether `restore` may replace replicas for this rescue. After these phases a compute may have written, so a loss is a new one. */
+/**
+ * Whether `restore` may replace replicas for this rescue. After these phases a compute may have written, so any further
+ * loss needs a new decision.
+ */
 export function replacesReplicas({ phase }: Rescue): boolean {
   return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);
 }
@@ -192,7 +217,10 @@ export function msInPhase({ wallTimeMs }: { readonly wallTimeMs: number }, { sin
   return Math.abs(wallTimeMs - sinceMs);
 }
 
-/** The limit for a whole rescue, which may keep going back to earlier phases. */
+/**
+ * How long a whole rescue may take before it counts as overlong. A limit for each phase would not do, because a rescue
+ * can keep going back to earlier phases.
+ */
 const RESCUE_MS_MAX = 15 * 60_000;
 
 /** Whether the rescue has lasted so long that a person may give the timeline up for a branch. */

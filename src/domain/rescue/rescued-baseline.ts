@@ -15,8 +15,9 @@ export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | un
 }
 
 /**
- * By this baseline a replica that lacks commits of the survivor is no witness. A witness that has merely lagged stays one, unless
- * the decision has given up members: then a majority may need its disk.
+ * The baseline for the survivor's history. A replica that lacks commits of the survivor then counts as hollow. A
+ * witness that merely lags stays a witness, unless the decision has given up members: in that case a majority may
+ * depend on its disk.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
@@ -53,7 +54,10 @@ function baselineOfSeeds(input: RescueInput, rescue: PageserverRescueIn<'Done'>)
   };
 }
 
-/** What the baseline already has of the compute that writes to the seeds. To forget it would count as giving those commits up. */
+/**
+ * The commits that a compute has made on the seeds, as far as the old baseline already has them. The new baseline keeps
+ * them, because dropping them would count as giving them up.
+ */
 function committedOnSeeds({ observation, baseline }: RescueInput, rescue: PageserverRescueIn<'Done'>) {
   if (baseline === undefined || baseline.endLsn <= rescue.lsn) return undefined;
   const isContinued = answersOf(observation).some(

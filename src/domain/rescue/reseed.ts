@@ -38,15 +38,20 @@ interface Holder {
   readonly status: ReplicaStatus;
 }
 
-/** After this time a pageserver with the default `compaction_period` has flushed what it ever will. */
+/**
+ * Within this time, a pageserver with the default `compaction_period` has flushed everything that it will ever flush.
+ */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * The wait before WAL records without data are dropped. That takes all timelines of the tenant back, so each first gets time to
- * store that it agrees.
+ * How long the rescue waits before it has the pageserver drop WAL records that change no data. Dropping them takes all
+ * timelines of the tenant back to their last upload, so each of their rescues first gets time to store that it agrees.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
-/** A pageserver that stops this close to the end of remote WAL has met a record that is cut off. Further away it may only be slow. */
+/**
+ * If the pageserver stops within this many bytes of the end of the remote WAL, it has reached an incomplete record. If
+ * it stops earlier, it may only be slow.
+ */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
 /** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
@@ -60,7 +65,8 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   if (!isSaved(scene)) return forceUpload(scene);
   if (isRemoteWalForeign(scene)) return skipRemoteWal(rescue);
   const { remoteLsn = INVALID_LSN } = rescue;
-  // The file of such a replica has hidden the upload of that segment from the plan. Only a probe shows whether it fits the pageserver.
+  // If a replica has a file for the pageserver's segment, the plan could not read that segment in remote storage. Only
+  // a probe then shows whether the remote WAL continues the pageserver's.
   const isHidden = scene.replicas.some(
     ({ status }) => hasWal(status) && status.flushLsn >= lsn - (lsn % BigInt(SEGMENT_BYTES)),
   );
@@ -80,7 +86,10 @@ export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   return source.status.commitLsn < lsn ? { kind: 'SetCommit', id: source.id, lsn } : { kind: 'Wait', on: 'Ingest' };
 });
 
-/** One member gets a seed, and looks for later WAL in remote storage. Its `restore` finds all segments, its safekeeper only whole ones. */
+/**
+ * One member gets a seed, and looks for later WAL in remote storage. `restore` finds partial segments too, whereas a
+ * safekeeper finds only whole ones.
+ */
 export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first) => {
   const { input, rescue, seed } = scene;
   const { remoteLsn } = input;
@@ -97,7 +106,8 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
-  // Only a probe can give a new relay its partial segment.
+  // The relay has to be created again, and its WAL ends in a partial segment. Only a probe can fetch that segment, so
+  // start over.
   if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
     return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
@@ -128,7 +138,7 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 /** Every member gets a seed at the final position. */
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
-  // Only a running compute can level the shards.
+  // The shards are at different positions. Only a running compute can bring them to the same one.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -140,7 +150,10 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
 
-/** The members that lack a seed, if their order does not matter: none has a replica, or a seal that may hide later WAL. */
+/**
+ * The members that still lack a seed, if they may get it in any order. They may if none has a replica, nor a seal whose
+ * replica in quarantine may have later WAL.
+ */
 function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
   const { input, rescue, present } = scene;
   const lacking = present.filter((member) => plant(scene, member) !== undefined);
@@ -152,7 +165,10 @@ function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] 
   return lacking.length > 1 && lacking.every(hasNothing) ? { seedsOn: lacking.map(({ id }) => id) } : {};
 }
 
-/** Wraps each of these phases. Its step is taken only if the pageserver and all members have responded, and the plan is still the best. */
+/**
+ * Wraps the step of each phase in this file. The step is taken only if the pageserver and all members have responded,
+ * and no better WAL has turned up.
+ */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
   return (input: RescueInput, rescue: Current): RescueStep => {
     const { pageserver: position, observation, membership } = input;
@@ -173,9 +189,10 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
 }
 
 /**
- * The order in which members get seeds. A waiting compute is elected by any majority, so replicas that could form one with the
- * first seed are replaced first. Next is the member whose seal hides the furthest snapshot, which `restore` then puts back while
- * no other member can vote. Then come the disks that may hide a snapshot.
+ * The order in which members get seeds. A waiting compute is elected by any majority, so members with an old replica
+ * come first: it could form a majority with the first seed. Next is the sealed member whose replica in quarantine
+ * reaches furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an
+ * unreported replica in quarantine.
  */
 function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
@@ -221,8 +238,8 @@ function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Whether the replica is an old one, and no seed that a compute has written to. If the pageserver has uploaded nothing, both
- * begin at the same position, and only their terms and the baseline tell them apart.
+ * Whether the replica is from before the loss, rather than a seed that a compute has written to. If the pageserver has
+ * uploaded nothing, both kinds begin at the same position, and only their terms and the baseline tell them apart.
  */
 function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
@@ -240,7 +257,7 @@ function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // What the rescue's own source has given the pageserver says nothing about a foreign log.
+  // The pageserver's progress is no evidence for a foreign compute's log if that WAL came from the rescue's own source.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
@@ -251,8 +268,8 @@ function followNewWal(scene: Scene): RescueStep | undefined {
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
     reachesPageserver(status, position);
-  // A replica that is ahead of the pageserver feeds it first. No relay may replace such a replica, and together the two could
-  // elect a compute.
+  // If a replica is ahead of the pageserver, the pageserver reads its WAL first. A relay must not replace that replica,
+  // and a relay on another member would form a majority with it, and could elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
     isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
@@ -277,7 +294,8 @@ function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): Res
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // The pageserver may find the relay that `restore` has planted before the operator does.
+  // The pageserver may already be reading from a relay that `restore` has created, before the operator has seen that
+  // relay.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&
@@ -287,9 +305,10 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Removes outdated replicas, and excludes members without a replica, so that no compute is elected too early. A majority of
- * outdated replicas could elect one. And a compute would create an empty replica on an open member, and could then be elected
- * together with the relay, or after a borrowed generation has restarted its walproposer.
+ * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A
+ * majority of outdated replicas could elect one. And on a member that is neither sealed nor excluded, a compute would
+ * create an empty replica. It could then win an election with that replica and the relay, or after a seed's temporary
+ * generation has restarted its walproposer.
  */
 function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -310,8 +329,8 @@ function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean 
 }
 
 /**
- * Has `restore` look for partial segments. It plants a relay if it finds WAL, a seed if it finds none, and nothing if it fails.
- * Undefined when it has found none, or is not to look.
+ * Has `restore` look for partial segments. `restore` creates a relay if it finds WAL, a seed if it finds none, and
+ * nothing if it fails. Returns undefined if `restore` has found no WAL, or if the plan does not read partial segments.
  */
 function probeByRestore(
   { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
@@ -330,7 +349,10 @@ function probeByRestore(
   return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };
 }
 
-/** The pageserver is before `keepLsn`. Unless the source has that WAL, less is left than the decision keeps. */
+/**
+ * The step when the pageserver is behind `keepLsn`: it reads the missing WAL from the source. If the source lacks that
+ * WAL, less is left than the decision promised, and the rescue is abandoned.
+ */
 function feedFromSource(scene: Scene<Upload>): RescueStep {
   const { input, rescue } = scene;
   const source = sourceOf(scene);
@@ -339,7 +361,7 @@ function feedFromSource(scene: Scene<Upload>): RescueStep {
     : enter(input, rescue, { phase: 'Feeding', source: source.id, isReplayed: hasReplayed(rescue) });
 }
 
-/** The plan's source, while it has all that the decision keeps. */
+/** The plan's source replica, as long as it has all WAL up to `keepLsn`. */
 function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
   return replicas.find(({ id, status }) => id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn);
 }
@@ -383,7 +405,8 @@ function hasReplayEnded(
   const isShort = leftBytes < LONG_RECORD_BYTES;
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // A pageserver that is not connected has not seen how the WAL ends.
+    // The pageserver must have read from the relay. If it is not connected, its standstill does not mean that the WAL
+    // has ended.
     (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
@@ -400,7 +423,7 @@ function plant(scene: Scene, member: Present | undefined): RescueStep | undefine
   if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
   if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
   if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
-  // Only an attempt shows that a person has lifted a seal.
+  // Try to create the seed despite the seal. Only that attempt shows whether a person has lifted the seal.
   return status === undefined ? { kind: 'Create', id, seed, isExcluded } : remove(scene, { id, status });
 }
 

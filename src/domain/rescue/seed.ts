@@ -11,14 +11,16 @@ export interface Seed {
   readonly lsn: Lsn;
   /** If set, the seed is a relay: it claims the WAL up to here, and its safekeeper serves that WAL from remote storage. */
   readonly relayUntilLsn: Lsn | undefined;
-  /** `restore` lists remote storage first, and plants a relay instead if it finds later WAL there. */
+  /**
+   * If set, `restore` lists remote storage first, and creates a relay instead of the seed if it finds later WAL there.
+   */
   readonly isProbe?: boolean | undefined;
   /** The term of the compute that wrote last, as far as that is known. The seed names it as its writer, and has no higher term. */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
   readonly foreignTerm: Term | undefined;
   readonly membership: Membership;
-  /** Major version. */
+  /** The major version of Postgres. */
   readonly pgVersion: number;
   /** Members that a person has given up. */
   readonly gone: readonly SafekeeperId[];
@@ -66,8 +68,8 @@ export function isBeyond(
 }
 
 /**
- * Why a stopped safekeeper must not plant the seed that its roster names. The roster may be old: then the timeline has gone
- * on, and the seed would vote without its history.
+ * Why `restore` must not create the seed that its roster names; undefined if it may. The roster may be old. The
+ * timeline may then have gone on, and the seed would vote without that WAL.
  */
 export function objectionToSeed(
   seed: Seed,
@@ -76,7 +78,8 @@ export function objectionToSeed(
   history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
-  // Without generations, the rescue itself has excluded the members that had neither a replica nor a seal.
+  // Without generations, a peer's "deleted" is no deletion: the rescue itself has excluded the members that had neither
+  // a replica nor a seal.
   for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
@@ -95,20 +98,23 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The configuration with which a seed gets past a tombstone, which only a generation above 0 does. It has no members: a
- * walproposer would adopt them and wait for them for ever, whereas without members it restarts. `newMembers` only marks it as
- * borrowed.
+ * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. Only a
+ * generation above 0 does that. The configuration has no members: a walproposer would adopt them and wait for them for
+ * ever, whereas without members it restarts. `newMembers` only marks the configuration as borrowed.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };
 }
 
-/** Up to 0.2.0 the mark was in the members. */
+/** Whether the configuration is from {@link borrowedBy}. Releases up to 0.2.0 put the marker host into `members`. */
 export function isBorrowed({ members, newMembers }: Membership): boolean {
   return (newMembers ?? members)[0]?.host === BORROWED_HOST;
 }
 
-/** A safekeeper's response without the rescue's own traces: an exclusion is no deletion, and a borrowed generation no configuration. */
+/**
+ * A safekeeper's response without the effects of the rescue itself. The tombstone of an exclusion becomes "not found",
+ * and a borrowed configuration is removed.
+ */
 export function withoutTrace(answer: Answer): Answer {
   if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
   if (answer.kind !== 'Status' || !isBorrowed(answer.status.membership)) return answer;

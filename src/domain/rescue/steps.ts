@@ -37,7 +37,7 @@ export type RescueStep =
       readonly lsn: Lsn;
       readonly pgVersion: number;
     }
-  /** The ordinary plan copies the survivor. */
+  /** Lets `planRecovery` copy the survivor. */
   | { readonly kind: 'Copy' }
   /** Restarts the pod. Its `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
   | {
@@ -47,22 +47,26 @@ export type RescueStep =
       /** All members that still lack this seed, `id` included. Set only if they may get it in any order. */
       readonly seedsOn?: readonly SafekeeperId[];
     }
-  /** The plan has promised to look for partial segments, and this member cannot. A person has to give them up. */
+  /**
+   * The plan has promised to look for partial segments, and this member cannot do that. A person has to agree to go on
+   * without them.
+   */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
   /** A person has to move the replica's directory away, because no `restore` can. */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
   /** A person has to restart the safekeeper, which then forgets its tombstone. */
   | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
   /**
-   * Deletes the replica and leaves a tombstone, which keeps computes away. A member without a replica gets `seed` first. That
-   * fails if the timeline has a directory there, so none is deleted unseen.
+   * Deletes the replica and leaves a tombstone, which keeps computes from creating it again. On a member without a
+   * replica, `seed` is created first. That fails if the timeline has a directory there, so a replica that was not
+   * loaded is never deleted.
    */
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Makes a seed name the compute's term as its last `writer`, and sets the seed's own term to `vote`. `ResetGeneration` also
-   * takes back the generation with which the seed has passed a tombstone. It does both in one write, because a vote between two
-   * writes would count later.
+   * Makes a seed name the compute's term as its last `writer`, and sets the seed's own term to `vote`.
+   * `ResetGeneration` also resets the temporary generation that let the seed be created despite a tombstone. It does
+   * both in one write, because a vote that the seed gave between two writes would count later.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

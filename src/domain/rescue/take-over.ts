@@ -36,9 +36,9 @@ export const COMPUTE_RECONNECT_MS = 3_000;
 const RESUME_MS_MAX = 20_000;
 
 /**
- * Takes a running compute over: every seed names the compute's term as its last writer, and only then a fence has the compute
- * elected again. In the other order Postgres would panic, because its walproposer would be elected with a log that another one
- * has written last. The compute then sends all its WAL from the seeds' position.
+ * Takes a running compute over: every seed names the compute's term as its last writer, and only then a fence has the
+ * compute elected again. In the other order Postgres would panic, because its walproposer would be elected with a log
+ * that another term has written last. The compute then sends all its WAL from the seeds' position.
  */
 export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   const news = learnWriter(input, rescue);
@@ -52,15 +52,17 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
     return { kind: 'Wait', on: 'Compute' };
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
     return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
-  // Once a member has the fence the election begins, and a second raise would end the compute.
+  // Raise the fence only once. The election begins as soon as one member has the fence, and a second one would make the
+  // compute panic.
   const highest = highestTerm(input.replicas);
   if (highest < fenceTerm(rescue.term, 0)) return fenceSeeds(input, rescue, present, highest);
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
 }
 
 /**
- * Delays the fence, so that a new compute is elected without one. After the fence it would pass for the old compute, which alone
- * brings branch points back. If a member is gone, the last seed has only just completed the majority that a new compute needs.
+ * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence is taken
+ * for the old one, and only the old one can bring back the WAL up to lost branch points. The delay is also needed if a
+ * member is gone, because the last seed has then only just completed the majority that a new compute needs.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -68,7 +70,7 @@ function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | und
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
-/** Raises the seeds' term. It needs a majority of them, and seeds can be lost again before their fence. */
+/** Raises the seeds' term. It checks for a majority first, because seeds can be lost again before the fence. */
 function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Present[], highest: Term): RescueStep {
   const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
   const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
@@ -91,7 +93,7 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
   const isKnown = mayBeOldCompute(input, rescue, elected);
-  // A new compute never sends the lost WAL.
+  // Wait for the lost WAL only from the old compute. A new compute never sends it.
   const goalLsn = isKnown ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>
     status?.compute === 'Streaming' && status.commitLsn >= goalLsn ? id : [],
@@ -100,7 +102,7 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
     return endWith(input, rescue, isKnown ? 'Resumed' : 'Started');
   const isMoving = elected.some(({ id }) => unmovedForMs(memory, id, nowMs) < COMPUTE_RECONNECT_MS);
   const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
-  // A compute that fails in its start is elected again and again, and writes nothing.
+  // Wait longer only while WAL arrives. A compute that fails to start is elected again and again, and writes nothing.
   if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || isKnown) && waitedMs < 10 * RESUME_MS_MAX))
     return { kind: 'Wait', on: 'Compute' };
   if (isKnown && !hasWritten) return endWith(input, rescue, 'Stuck');
@@ -110,9 +112,10 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the elected compute passes for the one that wrote the lost WAL. The bytes that it has sent decide. Until they are there, and
- * where too few were lost to compare, the moment of its election does: a new compute that waits for a majority greets the first seed
- * too, but the old one is elected again only after the fence, or after a seed has borrowed a generation.
+ * Whether the elected compute counts as the one that wrote the lost WAL. The fingerprint of the WAL that it has sent
+ * decides. Until those bytes have arrived, or if too few were lost to compare, the time of its election decides. A new
+ * compute that waits for a majority also connects to the first seed. But the old compute is elected again only after
+ * the fence, or after a seed's temporary generation has restarted its walproposer.
  */
 function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const sent = elected.flatMap(({ status }) => status?.fingerprints ?? []);
@@ -123,9 +126,9 @@ function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: re
 }
 
 /**
- * Ends the take-over, if the next compute could start. A running compute hides two obstacles to that. A shard that was ahead of
- * the seeds must have advanced with this compute's WAL. And if the compute has written none, Postgres must be able to start at
- * the seeds.
+ * Ends the take-over, but only if the next compute could start. Two obstacles to that do not show while a compute runs.
+ * A shard that was ahead of the seeds must have advanced with this compute's WAL. And if the compute has written no
+ * WAL, Postgres must be able to start at the seeds' position.
  */
 function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | undefined): RescueStep {
   const { pageserver } = input;
@@ -162,8 +165,9 @@ export function finish(
 }
 
 /**
- * Undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver. Otherwise the rescue
- * waits for a silent member, or is abandoned: lost seeds may have had commits, so their loss needs a new decision.
+ * Returns undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver.
+ * Otherwise the step is to wait for a member that does not respond, or to abandon the rescue. Lost seeds may have had
+ * commits, so their loss needs a new decision.
  */
 export function requireQuorum(input: RescueInput, rescue: PageserverRescue): RescueStep | undefined {
   const { members, ingested } = input;
@@ -186,7 +190,10 @@ export function seededOf({ observation, members }: RescueInput, { lsn }: Pageser
   return answersOf(observation).filter(({ id, status }) => members.all.includes(id) && status.timelineStartLsn >= lsn);
 }
 
-/** What the replicas show of the compute that wrote last; undefined if nothing is new. It is stored before they are replaced. */
+/**
+ * What the replicas show of the compute that wrote last; undefined if nothing is new. The rescue stores this before it
+ * replaces the replicas.
+ */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
@@ -200,19 +207,22 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...realTermsOf(input.baseline),
   ];
-  // The seeds never name the term of a foreign compute, which can win that term on the old replicas. It would then take the seeds
-  // for its own log, and send its history.
+  // The seeds never name the term of a foreign compute. That compute can win this term on the old replicas, and would
+  // then take the seeds for its own log, and send them its history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // The term of a vote counts only if no replica has had the compute's term history. A walproposer that has restarted asks for
-  // votes in a term that it never wins.
+  // Use the term in which the compute asks for votes only if no replica has shown the compute's term history. A
+  // walproposer that has restarted asks for votes in a term that it never wins.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
-/** The term of a Postgres that was elected before the seeds were planted: it has had their votes, and cannot write to them. */
+/**
+ * The term of a compute that was elected before the seeds were created. Such a compute has got the seeds' votes, but
+ * cannot write to them.
+ */
 export function findCompute({ observation }: RescueInput, { lsn }: PageserverRescue): Term | undefined {
   const statuses = answersOf(observation).map(({ status }) => status);
   const met = statuses.filter(
@@ -224,8 +234,8 @@ export function findCompute({ observation }: RescueInput, { lsn }: PageserverRes
 }
 
 /**
- * Whether a new compute may be in the middle of its election. Until that ends it looks like the old compute. But beside a
- * majority of seeds it is elected within seconds, and the old one is not.
+ * Whether a new compute may be in the middle of its election, during which it looks like the old compute. Once a
+ * majority has seeds, a new compute is elected within seconds, and the old one is not.
  */
 function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;
@@ -235,8 +245,8 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * Makes the seed name the writer; undefined if it does already. A seed that completes a majority first waits for a possible
- * election, whose result must not be overwritten.
+ * The step that enters the old compute's term as the seed's last writer; undefined if that is done. If a majority has
+ * replicas, it first waits for a possible election, whose result must not be overwritten.
  */
 export function nameWriter(
   input: RescueInput,

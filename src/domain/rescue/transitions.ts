@@ -23,7 +23,9 @@ import type { RescueStep } from './steps.ts';
 type Clock = Pick<RescueInput, 'wallTimeMs'>;
 type Moves<Phase extends string> = Readonly<Record<Phase, readonly Phase[]>>;
 
-/** The phases that may follow each. Besides, a rescue that is under way can always be abandoned or retired. */
+/**
+ * The phases that may follow each phase. In addition, a rescue that is under way can always be abandoned or retired.
+ */
 const SURVIVOR_MOVES: Moves<SurvivorPhase['phase']> = {
   Uploading: ['Copying'],
   Copying: ['Done'],
@@ -89,17 +91,20 @@ export function enterWithSurvivor(
   return save({ ...rescue, ...next, sinceMs: wallTimeMs });
 }
 
-/** Goes back to the upload that comes before the look at remote storage, or to the one after it. */
+/** Goes back to an upload: to `Finalizing` if the rescue is done with remote storage, otherwise to `Uploading`. */
 export function returnToUpload(clock: Clock, rescue: PageserverRescue): RescueStep {
   return enter(clock, rescue, { phase: hasReplayed(rescue) ? 'Finalizing' : 'Uploading' });
 }
 
-/** Gives up the WAL in remote storage. The same upload goes on, so its time does not begin again. */
+/** Gives up the WAL in remote storage. The phase keeps its start time, because the same upload goes on. */
 export function skipRemoteWal(rescue: PageserverRescueIn<'Uploading'>): RescueStep {
   return enter({ wallTimeMs: rescue.sinceMs }, rescue, { phase: 'Finalizing', remoteLsn: INVALID_LSN });
 }
 
-/** The only change of way: the source becomes the survivor. The same upload goes on, so its time does not begin again. */
+/**
+ * Switches from creating seeds to copying the source as the survivor. No other switch between the two ways exists. The
+ * phase keeps its start time, because the same upload goes on.
+ */
 export function copyInstead(
   rescue: PageserverRescueIn<'Uploading' | 'Finalizing'>,
   survivor: SafekeeperId,

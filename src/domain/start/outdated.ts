@@ -17,9 +17,11 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   // the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
-  // Leave the replica in place, so that the operator sees the conflict. Its vote is like that of a replica that lags.
+  // Leave a replica with conflicting commits in place, so that the operator sees the conflict. Its vote does no more
+  // harm than that of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
-  // Until a rescue has ended, too few members have the history that it keeps. So two replicas that merely lag could elect a compute.
+  // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue
+  // keeps, so two lagging replicas could elect a compute.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks WAL of the history that a rescue keeps';
@@ -37,8 +39,8 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 }
 
 /**
- * Whether a replica that was sealed as outdated is the best one left after an accepted loss: it has more of the history
- * than the seed and every peer, and no peer has gone on without it.
+ * Whether a replica that was sealed as outdated is the best one left after an accepted loss. It is if it has more of
+ * the history than the seed and every peer, and no peer has gone on without it.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;

@@ -17,7 +17,7 @@ export interface ProbedPeer {
 }
 
 export interface PodStart {
-  /** Undefined if the pod has no roster that was written for it. */
+  /** The pod's roster; undefined if it has none, or only one that was written for another pod. */
   readonly roster:
     | (RosterAddress & { readonly replaced: readonly number[]; readonly isNew: boolean; readonly isComplete: boolean })
     | undefined;
@@ -42,7 +42,7 @@ const NEW_CLUSTER_GRACE_MS = 5_000;
 /** How long a pod waits for a roster if its disk is in use or its peers have DNS names. The operator may be down. */
 export const ROSTER_TIMEOUT_MS = 5_000;
 
-/** What a pod does first. An id is never guessed. */
+/** Decides how `restore` begins in a pod: restore, start or wait. It never guesses the safekeeper's id. */
 // oxlint-disable-next-line complexity
 export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: PodStart): PodStartPlan {
   if (id !== undefined && roster?.replaced.includes(id) === true)
@@ -83,8 +83,8 @@ export function isForeign(roster: RosterAddress, own: RosterAddress): boolean {
 }
 
 /**
- * Whether the pod's address has changed since the roster was written. After a reboot its addresses may belong to other
- * pods, even to safekeepers of another cluster.
+ * Whether the pod's address has changed since the roster was written. After a reboot, the peers' addresses in the
+ * roster may belong to other pods, even to safekeepers of another cluster.
  */
 export function isOutdated(roster: RosterAddress, podIp: string | undefined): boolean {
   return differ(roster.podIp, podIp);

@@ -2,10 +2,10 @@
 export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
-  /** Set if an earlier start had sealed some of them, so that this was not the first attempt. */
+  /** Set if an earlier start had sealed some of these timelines, so that this was not the first attempt. */
   readonly wasSealed?: boolean | undefined;
   readonly count: number;
-  /** Ids of the first timelines. */
+  /** The ids of the first few of the `count` timelines. */
   readonly timelines: readonly string[];
 }
 

@@ -8,11 +8,13 @@ import type { ReplicaStateKind } from '../replicas/replica-state.ts';
 export type OwnState =
   | 'Missing'
   | 'Sealed'
-  /** It has lost votes or the end of its log: it is hollow, or its control file or last segment is bad. */
+  /** The replica has lost votes or the end of its log: it is hollow, or its control file or last segment is bad. */
   | 'Unfit'
-  /** It knows its votes and how far its log goes, but older WAL is damaged, or somebody wants it replaced. */
+  /**
+   * The replica knows its votes and where its log ends, but its older WAL is damaged, or somebody wants it replaced.
+   */
   | 'Doubted'
-  /** No fault is known, but it could not be read, or not be compared with its peers. */
+  /** No fault is known, but the replica could not be read, or could not be compared with its peers. */
   | 'Unjudged';
 
 /** A timeline that this safekeeper should have, and that is not complete on its disk. */
@@ -45,11 +47,12 @@ export function mustSeal(
     // best replica: all may share the damage, or all may be asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // A copy that may not interrupt a compute can wait for hours, and has not checked the others' files yet.
+    // Do not seal if the copy waits for a compute. Such a copy can wait for hours, and has not checked the other
+    // members' files yet.
     return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
-  // A start by order gives up a timeline that nobody has, so that a compute can begin again at the pageserver's
-  // position.
+  // If a person has ordered the start, a timeline that no member has stays unsealed, so that a compute can begin it
+  // again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
   // A missing timeline with generations is sealed only if other members may have lost it too. A replica that a compute
@@ -59,8 +62,8 @@ export function mustSeal(
 }
 
 /**
- * Whether the start should wait for this timeline, in a setup where nothing would lift its seal later. `holderCount`
- * peers have listed timelines, and `isWatched` says that an operator names this one.
+ * Whether the start should wait for this timeline, in a setup where nothing would lift its seal later. `holderCount` is
+ * the number of peers that have listed timelines. `isWatched` says that an operator tracks this timeline.
  */
 export function isWorthWaiting(
   { own, hasGeneration, refusal, others }: Debt,
@@ -75,7 +78,9 @@ export function isWorthWaiting(
   return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
-/** Long enough for a peer to give up its own wait, and for its safekeeper to start. */
+/**
+ * How much longer a safekeeper waits when it yields to a peer: enough for the peer to end its own wait, and to start.
+ */
 export const YIELD_MS = 10_000;
 
 /**
@@ -100,8 +105,9 @@ export interface Hearsay {
 }
 
 /**
- * Whether every timeline that belongs on an empty disk is known. One that is unknown cannot be sealed. A timeline usually
- * has three members, so while only one peer is unreachable or empty, another member lists it.
+ * Whether `restore` knows every timeline that belongs on an empty disk. That matters because an unknown timeline cannot
+ * be sealed. A timeline usually has three members, so while only one peer is unreachable or empty, another member lists
+ * it.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
   // No peer has a timeline. If the operator expects some, that is more often a wrong volume than three lost ones.
@@ -114,7 +120,7 @@ export type OnPartial = 'fail' | 'continue' | 'wait';
 
 export interface Refilled {
   readonly mayLackMore: boolean;
-  /** Reason why it ended early, if it did. */
+  /** Why the refill ended early, if it did. */
   readonly stopped: string | undefined;
   /** The number of complete timelines on the disk. */
   readonly onDisk: number;
@@ -127,8 +133,8 @@ export const INTERRUPTED = 'Interrupted';
 
 /**
  * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A disk that was in use
- * always starts. Otherwise `restore` keeps trying, unless it `prefersSeals`: a peer that is merely late would cost a
- * replica until a person acts.
+ * always starts. On an empty disk `restore` keeps trying, unless it `prefersSeals`. Otherwise a peer that is merely
+ * late would leave a replica sealed until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
