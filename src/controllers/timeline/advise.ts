@@ -30,7 +30,10 @@ export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address
   return { namespace: metadata.namespace, cluster: spec.clusterRef.name, object: metadata.name };
 }
 
-/** If the message is too long, it is cut, and the advice stays complete. Healthy timelines never call `facts`. */
+/**
+ * Appends the next step to the outcome's message. If the result would be too long, the message is cut, and the advice
+ * stays complete. `facts` is never called for a healthy timeline.
+ */
 export function tell(outcome: Outcome, address: Address, facts: () => Facts = () => ({})): Told {
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return { outcome };
   const { advice } = table.nextStepOf({ ...troubleOf(outcome), ...facts(), hasObject: address.object !== undefined });
@@ -61,7 +64,7 @@ export function factsOf(context: ReconcileContext, { outcome, verdict, planned }
   };
 }
 
-/** Undefined if safekeepers do not run in pods. */
+/** What is known about restarting the safekeeper's pod. Undefined if safekeepers do not run in pods. */
 export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsRestore = true): PodRestart | undefined {
   const { spec, repairOutlooks } = context.cluster;
   if (spec.source.kind !== 'pods') return undefined;
@@ -71,7 +74,10 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
   return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace };
 }
 
-/** Longer than a pod needs to restart and to show its replicas, after which this one might have been allowed to follow. */
+/**
+ * How long a blocked restart waits before people are told to work in the running pod instead. In this time another pod
+ * can restart and show its replicas, which might unblock this one.
+ */
 const PATIENCE_MS = 3 * 60_000;
 
 function hasLasted({ status, clock }: ReconcileContext): boolean {

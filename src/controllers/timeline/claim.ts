@@ -34,7 +34,10 @@ export class Claim implements Disposable {
     return !this.hasQueued;
   }
 
-  /** The slot, with space on the recipient's disk; undefined when it has to wait for either. */
+  /**
+   * Hands the slot over to the recovery, together with reserved space on the recipient's disk. Undefined if the
+   * timeline has to wait for either.
+   */
   async handOver(planned: Planned, intent: RecoveryIntent, signal: AbortSignal): Promise<Slot | undefined> {
     if (!this.enter(planned, intent.recipient)) return undefined;
     const space = await reserveSpace(this.observed, intent, signal);
@@ -84,7 +87,7 @@ function withSpace(slot: Slot, space: Disposable): Slot {
   };
 }
 
-/** Undefined when there is no donor. */
+/** The timeline's entry for the queue of recoveries; undefined when there is no donor. */
 function candidateFor(
   { key }: Observed,
   { replicas, donor, commitsWait = false }: Planned,

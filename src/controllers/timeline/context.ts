@@ -60,8 +60,8 @@ export function contextOf(
 }
 
 /**
- * Adopts the stored baseline if another operator has finished a rescue. What this process remembers is then about the
- * history that was given up.
+ * Adopts the baseline in the status if another operator has finished a rescue. The baseline in this process's memory
+ * then describes the history that was given up.
  */
 function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
   if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;

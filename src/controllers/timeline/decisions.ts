@@ -62,7 +62,7 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still waits for a decision, any value in the annotation was refused.
+  // If the plan still waits for a decision, the annotation's value does not fit the proposal, and counts as refused.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
   // A forced recovery of a sealed replica is done by `restore`, and leaves no entry in the status. So it counts as
@@ -75,7 +75,7 @@ export function handledDecisions(
   return {
     lastHandledApprove: handled(annotations.approve, before.lastHandledApprove),
     lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor, hasQuorum),
-    // This value is kept after the annotation is removed, because the id of the next plan depends on it.
+    // This value is kept after the annotation is removed, because the id of the next rescue plan depends on it.
     lastHandledRescue:
       rescuing?.handled ??
       (plan?.kind === 'Settled' ? annotationOf(object, annotations.rescue) : undefined) ??
@@ -91,7 +91,7 @@ function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica
   return wasLost === true && replicas.some(({ id, status }) => Number(id) === recipient && status !== undefined);
 }
 
-/** Why the existing annotation does not run `proposal`; empty without one. */
+/** A sentence that says why the object's annotation does not start `proposal`; empty if there is no annotation. */
 export function explainRefusal(object: SafekeeperTimeline | undefined, proposal: Proposal): string {
   const name = proposal.forced ? annotations.forceDonor : annotations.approve;
   const value = annotationOf(object, name);

@@ -54,9 +54,9 @@ export async function checkDisks(
 }
 
 /**
- * Clears the mark of a member with wrong bytes in two cases. While another member is worse off, it is needed as a
- * witness, and the copy compares the witnesses anyway. And a person can end the doubt about an uploaded segment by
- * requesting a reconcile.
+ * Stops treating a member with wrong bytes as damaged, in two cases. While another member is in a worse state, this one
+ * is needed as a witness, and the copy compares the witnesses' bytes anyway. And if the suspect segment is in remote
+ * storage, a person can clear the mark by requesting a reconcile.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;

@@ -12,7 +12,10 @@ import type { ReconcileContext } from './steps.ts';
 /** The next reconcile reuses the reads of a recovery up to this age. A new read may take just as long. */
 const READS_AGE_MAX_MS = 2_000;
 
-/** Reads of a successful recovery, if they are complete, so that many healed timelines are not read twice. */
+/**
+ * The reads that a successful recovery has made, if they cover all of `ids`. Reusing them saves reading each healed
+ * timeline twice.
+ */
 export function lastReads(
   ended: RecoveryTask | undefined,
   ids: readonly SafekeeperId[],
@@ -77,7 +80,7 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // The timeline keeps its evidence about disks, and queues again.
+    // Neither result counts as a failure. The timeline keeps what it knows about the disks, and queues again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

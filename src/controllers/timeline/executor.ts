@@ -34,9 +34,9 @@ import {
 export interface ExecutorOptions {
   readonly log: Logger;
   readonly current: CurrentObjects;
-  /** Uniform in [0, 1). */
+  /** Returns a random number, uniform in [0, 1). */
   readonly random: () => number;
-  /** Whether no other operator can be leading. */
+  /** Whether this operator is certain to be the only leader. */
   readonly isLeading: () => boolean;
   readonly metrics: Pick<OperatorMetrics, 'elections'>;
   /** Requests a reconcile. */
@@ -66,7 +66,7 @@ export class Executor {
     return this.running.size;
   }
 
-  /** Resolves when no recovery is running. Abort the signal before. */
+  /** Resolves when no recovery is running. Abort `options.signal` before you call it. */
   async settled(): Promise<void> {
     await Promise.all(this.running);
   }
@@ -212,7 +212,7 @@ export class Executor {
   ): NonNullable<Acted['pending']> {
     const { log, current, random, isLeading, metrics, enqueue, signal } = this.options;
     const { key, cluster, tracking, object, spec, settings, clock } = observed;
-    // Copy the cluster's current values, because the runtime changes with its object.
+    // Copy the cluster's current values, because its `ClusterRuntime` changes whenever the SafekeeperCluster does.
     const basis = { object, spec, cluster: { key: cluster.key, uid: cluster.uid, spec: cluster.spec } };
     const isUnannounced = needsNoAnnouncement(observed, intent);
     const isShown = ({ status }: SafekeeperTimeline) =>

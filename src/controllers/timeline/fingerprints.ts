@@ -19,7 +19,8 @@ import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
 import { segmentNumber, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// "The fingerprint" in docs/internals/histories.md.
+// Has the safekeepers hash parts of their WAL, to tell histories apart ("The fingerprint" in
+// docs/internals/histories.md).
 
 /** Adds fingerprints to the statuses. A replica that fails to hash WAL on its own disk counts as one that has not responded. */
 export async function withFingerprints(
@@ -71,13 +72,15 @@ async function readFingerprints(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const client = cluster.safekeepers.get(id)?.client;
-  // A safekeeper reads from remote storage what it has removed. That may still have the segments of a replaced history.
+  // Skip a window that the safekeeper has removed from its disk, if remote storage may still have segments of a
+  // replaced history. The safekeeper would hash those instead.
   const readable = windows.filter(
     (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
   );
   if (client === undefined || readable.length === 0) return [];
   const timeoutMs = limits.fingerprintTimeoutMs;
-  // A digest would download an offloaded timeline. One with a compute is never offloaded.
+  // Skip an offloaded timeline, because a digest would make the safekeeper download it. A timeline with a compute is
+  // never offloaded.
   if (status.computes === 0 && (await client.walPlacement(timeline, signal, timeoutMs))?.isOffloaded !== false)
     return [];
   const read = async ({ fromLsn, lsn }: WalWindow): Promise<Fingerprint[]> => {
@@ -94,7 +97,10 @@ async function readFingerprints(
   return (await Promise.all(readable.map(read))).flat();
 }
 
-/** Its fingerprints that differ because of damage. They say nothing about its history, and the scrub reports the damage. */
+/**
+ * The replica's fingerprints that differ from others only because its WAL is damaged. They say nothing about its
+ * history. The periodic comparison in scrub.ts reports the damage.
+ */
 async function findDamaged(
   context: ReconcileContext,
   known: Remembered,
@@ -102,7 +108,7 @@ async function findDamaged(
   all: readonly Holder[],
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
-  // Such a replica is in doubt already, and the check reads up to two segments.
+  // Skip a hollow replica: it is distrusted already, and the check reads up to two segments.
   if (known.recorded.get(holder.id)?.isHollow === true) return [];
   const damaged: Fingerprint[] = [];
   for (const own of disputedWindows(known.baseline, holder, all)) {
@@ -112,7 +118,10 @@ async function findDamaged(
   return damaged;
 }
 
-/** Checksums can only be followed from the start of a segment. */
+/**
+ * Verifies the checksums of the WAL records in the window. It begins at the start of a segment, because records can be
+ * followed only from there.
+ */
 async function checkWindow(
   { cluster, timeline, clock }: ReconcileContext,
   { id, status }: Holder,

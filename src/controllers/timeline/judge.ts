@@ -31,11 +31,17 @@ import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 import { isDecidable, needsSeeds } from '../../api/rescue.ts';
 
-/** In a larger cluster an object for every idle timeline with unknown members would be too much. */
+/**
+ * In a cluster with more timelines than this, an idle timeline gets no object merely because its members are unknown.
+ * There would be too many such objects.
+ */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
 
-/** Puts what a reconcile has found into the table, before anything is written: no decision waits for the API server. */
+/**
+ * Stores what a reconcile has found in the `TimelineTable`. That happens before any status is written, so that no
+ * decision waits for the API server.
+ */
 export function judge(observed: Observed, acted: Acted): Judged {
   const { record, tracking, paused, clock } = observed;
   const { planned, held, rescuing } = acted;
@@ -83,7 +89,10 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
   return { isRescuable: true, survivor: entry?.survivor ?? entry?.source ?? best };
 }
 
-/** A quorum shows rest if it has no compute, or one that has written nothing for a while. Any later commit ends that. */
+/**
+ * Notes when the timeline was last seen idle: a quorum had no compute, or a compute that had written nothing for a
+ * while. Any later commit clears the note.
+ */
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
@@ -107,14 +116,20 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
   return { ...outcome, untilMs: Math.min(outcome.untilMs ?? Infinity, observed.clock.monotonicMs() + RECHECK_MS) };
 }
 
-/** Of a timeline that is older than this operator, each member may have had a replica. The next operator has to know that. */
+/**
+ * The members of a timeline that existed before this operator started. Each of them may have had a replica, so they are
+ * stored as holders for the next operator.
+ */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
     state !== 'Deleted' && members?.sets[0]?.includes(id) === true ? id : [],
   );
 }
 
-/** They are evidence against the declared members, until they say that they no longer have the timeline. */
+/**
+ * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. One that is not
+ * named is evidence against `spec.members`, until it says that it no longer has the timeline.
+ */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
   const mayHaveIt = ({ id, answer }: Reading) =>
@@ -137,9 +152,10 @@ function verdictOf(
   const witnesses = witnessesOf(replicas);
   const possible = new Set([...record.memberFacts.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
-  // A compute that still commits shows that one safekeeper has deleted it by mistake.
+  // If a compute still commits, the timeline is not deleted: one safekeeper has deleted it by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // Nobody has reported a deletion, and the storage controller only leaves one member out.
+  // A deletion is in doubt if nobody has reported it, and the storage controller still lists the timeline for other
+  // members.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -179,7 +195,11 @@ function verdictOf(
   };
 }
 
-/** A repair raises a fence that nobody has approved, unless it is part of a rescue. Brake and leadership count at the restart. */
+/**
+ * Whether the timeline's settings let the operator restart a pod for it. They are checked as for a fence, because a
+ * repair raises one that nobody has approved, unless it is part of a rescue. The storm brake and leadership are checked
+ * later, at the restart.
+ */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
   return vetoOf(kind, { isPaused: paused !== undefined, mode, isBraked: false, isLeading: true }) === undefined;
@@ -194,7 +214,8 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // A `restore` that waits may do so for these very members.
+    // A safekeeper that waits in `restore` counts as seen, because it may be waiting for somebody to name these
+    // members.
     const isAllSeen =
       cluster.memberIds !== undefined &&
       cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));
@@ -208,7 +229,10 @@ function isWorthReporting(
   return !isOfCluster || isChanging || replicas.some(({ id }) => cluster.spec.replace.has(id));
 }
 
-/** Whether time will tell more. The return of a safekeeper is noticed by the scans. */
+/**
+ * Whether the timeline should be read again soon, because its state is still changing. Waiting for an unreachable
+ * safekeeper does not count: the scans notice its return.
+ */
 function isUnderWay({ cluster, tracking }: Observed, replicas: readonly Replica[], outcome: Outcome): boolean {
   if (outcome.kind === 'Settled') return outcome.untilMs !== undefined || tracking.rereadsOffloadedAtMs !== undefined;
   const unread = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');

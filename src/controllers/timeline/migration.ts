@@ -29,7 +29,10 @@ export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: Cluste
   return spec.replace.has(id) || (spec.source.kind === 'static' && !safekeepers.has(id));
 }
 
-/** Whether the storage controller can be asked now. Otherwise the timeline queues, or leaves its turn to others. */
+/**
+ * Whether the storage controller can be asked for this migration now. If not, the timeline queues, or leaves its turn
+ * to others.
+ */
 export async function takeMigrationTurn(
   observed: Observed,
   wanted: WantedMigration,

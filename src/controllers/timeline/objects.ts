@@ -35,7 +35,7 @@ const CONFIRMING_SCANS = 2;
 const ACTIVE: readonly ConditionType[] = ['Reconciling', 'Stalled', 'Paused'];
 const ROUTINE: readonly Reason[] = ['GracePeriod', 'Queued', 'Pulling', 'Verifying'];
 
-/** Whether `inventory.timelines` asks for an object. */
+/** Whether the timeline should have a SafekeeperTimeline object, according to `inventory.timelines`. */
 export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>, record: TimelineRecord): boolean {
   const { inventory, drain } = cluster.spec;
   const { verdict, memberFacts } = record;

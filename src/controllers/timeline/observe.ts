@@ -28,7 +28,10 @@ import { readAll } from '../recoveries/replica-reads.ts';
 import type { Observed, ReconcileContext } from './steps.ts';
 import type { RescueEntry } from '../../api/rescue.ts';
 
-/** The first step of a reconcile: reads the replicas, and their disks where that is due. `ended` is a recovery that has just ended. */
+/**
+ * The first step of a reconcile: it reads the replicas, and checks their WAL files where that is due. `ended` is a
+ * recovery that has just ended.
+ */
 export async function observe(
   context: ReconcileContext,
   ended: RecoveryTask | undefined,
@@ -51,7 +54,7 @@ export async function observe(
   const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
   const observation = await followLosses(context, compared, signal);
   rememberReads(context, observation);
-  // During a pull the donor's disk is left to it.
+  // Check no files during a pull, so that the copy has the donor's disk to itself.
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
   const checked =
     known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
@@ -70,7 +73,11 @@ async function read(
     : reads;
 }
 
-/** Under a writing compute, a commit between two reads would count as a loss in one plan and not in the next, which voids a decision. */
+/**
+ * Reads the survivor of a planned rescue again if a peer's later read shows more commits. Under a writing compute, a
+ * commit between two reads would otherwise count as lost in one plan and not in the next. That would change the plan's
+ * id, and void a person's decision.
+ */
 async function withSurvivorLast(
   context: ReconcileContext,
   reads: Observation,
@@ -87,7 +94,10 @@ async function withSurvivorLast(
   return isOvertaken ? new Map([...reads, ...(await readAll(context, [own.id], signal))]) : reads;
 }
 
-/** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */
+/**
+ * The pageserver's last known position, together with the position in the stored rescue plan, which shows whether the
+ * pageserver has moved since. Until a restarted operator has read the pageserver, the plan's position is used.
+ */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
   const read = cluster.pageservers?.positions.ingested(timeline);
@@ -109,7 +119,10 @@ function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: Pageserver
   return hasRestarted || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
 }
 
-/** Whether the pageserver still stands before the plan's replicas. To retire the timeline does not make it take their WAL. */
+/**
+ * Whether the pageserver still cannot read from the replicas that the plan has seen. Retiring a timeline with a gap in
+ * its WAL does not change that.
+ */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
   return phase === 'Planned' || (phase === 'Uploading' && isReplayed !== true);
@@ -120,20 +133,26 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
   return source === undefined || lsn === undefined ? undefined : { id: toSafekeeperId(source), lsn };
 }
 
-/** Until all seeds are planted, or until the plan that follows an abandoned rescue. */
+/**
+ * Whether a rescue with seeds is still replacing replicas. That lasts until all seeds are created or, if the rescue was
+ * abandoned, until the next plan is made.
+ */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
   if (rescue === undefined || rescue.survivor !== undefined) return false;
   if (rescue.phase === 'Abandoned') return state?.startsWith('Rescuing') === true;
   return ['Uploading', 'Feeding', 'Probing', 'Replaying', 'Seeding'].includes(rescue.phase);
 }
 
-/** The rescue itself moves the pageserver, which then proves nothing for a replica that a compute has filled. */
+/**
+ * Sets the shortfall to the pageserver's current position. During a rescue the pageserver advances because of the
+ * rescue itself, so its progress is no evidence for a replica that a compute has filled.
+ */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
   return { ...ingested, shortfall: { lsn: ingested.lowestLsn, absent } };
 }
 
-/** A person has set the annotation reconcile-at. */
+/** Ends the timeline's backoffs, after a person has set the annotation `reconcile-at`. */
 function retryAtOnce({ tracking, record, clock }: ReconcileContext): void {
   tracking.endBackoff(clock.monotonicMs());
   record.learn({
@@ -141,7 +160,7 @@ function retryAtOnce({ tracking, record, clock }: ReconcileContext): void {
   });
 }
 
-/** All that are known to have to do with the timeline. */
+/** The safekeepers to read: all that are known to be members of the timeline or to have it, and their successors. */
 function replicasToRead({ spec, record, cluster }: ReconcileContext): SafekeeperId[] {
   const { members, replaced, holders } = record.memberFacts;
   const held = holders.filter((id) => cluster.safekeepers.has(id));
@@ -149,7 +168,7 @@ function replicasToRead({ spec, record, cluster }: ReconcileContext): Safekeeper
   return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...held, ...listed], cluster);
 }
 
-/** Reads again if there turn out to be other members, and every safekeeper while the members are not known. */
+/** Repeats the read if it has revealed further members. While the members are unknown, it reads every safekeeper. */
 async function withAllMembers(
   context: ReconcileContext,
   reads: Observation,
@@ -190,7 +209,10 @@ async function askWhetherDeleted(
   if (isDeleted) record.learnDeletion(lacking, 'Controller');
 }
 
-/** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */
+/**
+ * Notes which process of a safekeeper reports each loss. The loss is kept while the safekeeper does not respond,
+ * because the same process may return.
+ */
 async function followLosses(
   { cluster, record, timeline, tracking, clock }: ReconcileContext,
   reads: Observation,
@@ -206,7 +228,8 @@ async function followLosses(
       observation.set(id, { ...reading, answer: { ...answer, problem: 'it waits for restore', isRestoring: true } });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Most others are no members, and the scan's reading is good enough for them.
+    // Ask for the current process only if the safekeeper has had the timeline, or has a known loss. Most others are not
+    // members, and the last scan's reading is good enough for them.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
@@ -230,7 +253,10 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
   return loss.hasUnreportedSeal === true && cluster.mayRepair(id) ? 'Managed' : undefined;
 }
 
-/** The table knows better since when a replica is lost, and the scans since when a safekeeper is down. */
+/**
+ * Remembers the reads, with the time since which each response has been the same. For a lost replica that time comes
+ * from the `TimelineRecord`, and for an unreachable safekeeper from the scans, because both may have seen it earlier.
+ */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;
   tracking.remember(observation, clock.monotonicMs(), ({ id, answer }) => {

@@ -96,7 +96,10 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
     : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
 }
 
-/** A member is unusable because of the cluster's configuration, so waiting does not help. */
+/**
+ * The outcome if a member is unusable because of the cluster's configuration, so that waiting does not help; otherwise
+ * undefined.
+ */
 function configurationProblem(
   { inventory, spec, memberIds }: ClusterRuntime,
   isDeclared: boolean,

@@ -12,15 +12,19 @@ import { hasOpenRescue } from './fingerprints.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// "The pageserver's last commit" in docs/internals/histories.md.
+// Checks whether replicas have the pageserver's history, by the time of a commit ("The pageserver's last commit" in
+// docs/internals/histories.md).
 
-/** A page header, and the start of a record up to its link to the previous one. */
+/** The most bytes from the end of one WAL record to the end of the next record's `xl_prev`, including a page header. */
 const RECORD_START_BYTES_MAX = 56n;
 
-/** For all replicas together. One answer can take a hundred requests in a row, so a limit for each is not enough. */
+/**
+ * The time limit for comparing all replicas. One comparison can take a hundred requests in a row, so a limit for each
+ * request is not enough.
+ */
 const TIMEOUT_MS = 20_000;
 
-/** A pageserver counts the padding after a record. */
+/** Rounds an LSN up to 8 bytes, because a pageserver's position includes the padding after a WAL record. */
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
 /** While the history is in doubt, adds to each status whether the pageserver has that replica's commits. */
@@ -38,7 +42,7 @@ export async function withPageserverCommits(
   const [before, found] = [tracking.sharedCommits, new Map<string, SharedCommit>()];
   const compared = new Map(observation);
   using deadline = startDeadline(TIMEOUT_MS, 'comparing commits with the pageserver', signal);
-  // One after the other, because replicas with equal bytes share one answer.
+  // Compare the replicas one after the other, so that replicas with equal bytes can share one answer.
   for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
     const { id, status } = holder;
     const position = minLsn(ingestedLsn, recordEnd(status.flushLsn));
@@ -57,7 +61,10 @@ export async function withPageserverCommits(
   return compared;
 }
 
-/** Already the first plan of a rescue needs the answers, or it could give up the history that the pageserver has. */
+/**
+ * Whether the replicas have to be compared with the pageserver. That begins before a rescue is planned, because even
+ * its first plan could otherwise give up the history that the pageserver has.
+ */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
   if (hasOpenRescue(context)) return true;
   const { baseline } = context.record.positions;
@@ -68,7 +75,10 @@ function isHistoryInDoubt(context: ReconcileContext, observation: Observation): 
   );
 }
 
-/** An answer holds while the pageserver runs, and the replica has the same bytes. */
+/**
+ * The key under which a comparison is cached. Its result holds until the pageserver restarts, or the replica's bytes
+ * change.
+ */
 function keyOf({ cluster, timeline }: ReconcileContext, { id, status }: Holder, position: Lsn): string {
   const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
   const digests = (status.fingerprints ?? []).map((each) => `${each.lsn}:${each.digest}`);
@@ -92,7 +102,8 @@ async function compare(
   const readByte = byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs);
   const commit = await findLastCommit({ startLsn, endLsn, segmentBytes, readByte }, position);
   if (commit === undefined) {
-    // A pageserver stands only at the end of a record.
+    // A pageserver's position is always the end of a WAL record. If it is inside a record of this replica, their
+    // histories differ.
     const isWithin =
       endLsn >= position + RECORD_START_BYTES_MAX && (await isWithinRecord(readByte, position, segmentBytes));
     return { continuity: isWithin === true ? 'No' : 'Unknown', lsn: position, askedLsn: position };

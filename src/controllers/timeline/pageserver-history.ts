@@ -7,7 +7,8 @@ import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// "The pageserver's history" in docs/internals/histories.md.
+// Detects a pageserver that is stuck because it has another history than the replicas ("The pageserver's history" in
+// docs/internals/histories.md).
 
 /** Adds `isWithinRecord` to the position of a pageserver that stands still before the end of the replicas. */
 export async function checkPageserverHistory(
@@ -23,7 +24,8 @@ export async function checkPageserverHistory(
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // A rescue's plan knows a compute for foreign by itself, unless the record has its term.
+    // Once a rescue is planned, check only a fork within the baseline. The plan recognizes a foreign compute by itself,
+    // unless the baseline already has that compute's term.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

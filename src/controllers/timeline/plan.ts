@@ -13,7 +13,7 @@ import { brakeOf, type Decision, type Observed, type ReconcileContext } from './
 import { isRestartInVain } from './repair-outcome.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 
-/** The second step of a reconcile. It reads and changes nothing. */
+/** The second step of a reconcile: it decides what to do. It sends no request and changes nothing. */
 export function plan(observed: Observed): Decision {
   const { cluster, record, timeline, tracking, observation, clock } = observed;
   const input: PlanInput = {
@@ -64,7 +64,7 @@ export function memberSources({ cluster, record, spec }: ReconcileContext): Memb
   };
 }
 
-/** Undefined without a storage controller. */
+/** What is known about migrations of this timeline. Undefined without a storage controller. */
 function movesFor({ key, cluster, record }: ReconcileContext, { members }: Planned): Moves | undefined {
   const { spec, migrations } = cluster;
   if (migrations === undefined || members === undefined) return undefined;

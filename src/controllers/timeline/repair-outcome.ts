@@ -19,8 +19,8 @@ const FAILURES_MAX = 3;
 type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
 /**
- * Whether `fencing: Never` forbids the repair. With the cluster's setting `restore` would refuse to copy, and with the
- * timeline's it should not be asked to.
+ * Whether `fencing: Never` forbids the repair. If the cluster has that setting, `restore` would refuse to copy. If only
+ * the timeline has it, the operator must not ask `restore` to copy.
  */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
@@ -43,8 +43,9 @@ export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): bo
 }
 
 /**
- * Finds out why a bad replica has not been replaced yet, which plans cannot know because they know nothing of pods. The
- * result says whether and when the operator restarts the pod, and how the last restart ended. It gives no advice.
+ * Finds out why a bad replica has not been replaced yet. The recovery plan cannot say that, because it knows nothing of
+ * pods. The result says whether and when the operator restarts the pod, and how the last restart ended. It gives no
+ * advice.
  */
 export function judgeRepair(
   context: ReconcileContext,
@@ -126,8 +127,8 @@ function lastRepair(
 }
 
 /**
- * For a rescue that needs a restart: restart the pod if that is allowed, or else what has to happen first. For
- * safekeepers without pods it is the given advice.
+ * The advice when a rescue needs a person to restart a safekeeper: to restart the pod if that is allowed, or else what
+ * has to happen first. If safekeepers do not run in pods, `advice` is returned unchanged.
  */
 export function byPerson(
   context: ReconcileContext,
@@ -141,8 +142,8 @@ export function byPerson(
 
 /**
  * What has to happen before a person may stop these safekeepers for work by hand. During a rescue, commits may pause,
- * but no disk may be lost. If a pod's disk would be deleted with it and is needed until the rescue ends, `work` says
- * what to do in the same pod.
+ * but no disk may be lost. If deleting a pod would delete a disk that is still needed, the advice is to do `work` in
+ * the running pod.
  */
 export function beforeStop(
   { cluster }: ReconcileContext,

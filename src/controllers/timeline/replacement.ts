@@ -30,7 +30,8 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
   return {
     replaced: sortedIds(former),
     hasMoved: successors.every((status) => status !== undefined) || (isSame && hasMoved),
-    // A compute with the old list never connects to the new member.
+    // A compute on the successors must have the new list of safekeepers, because one with the old list never connects
+    // to them.
     computeHasList: successors.every((status) => (status?.computes ?? 0) > 0) || (isSame && computeHasList),
   };
 }
@@ -67,7 +68,7 @@ export function begunMoves(
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // Generation 1 is that of a timeline that has never moved.
+  // A timeline with generation 1 has never been migrated.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>

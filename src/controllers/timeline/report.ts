@@ -43,12 +43,13 @@ export interface ReporterOptions {
 }
 
 /**
- * When a refused status is written again: soon, because people see an outdated one, but only about one a second for the
- * whole cluster.
+ * How long to wait before a refused status is written again. That is soon, because people see an outdated status
+ * meanwhile. But the wait grows by `each` for every refused status, so that the whole cluster causes about one write a
+ * second.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
-/** What events depend on. */
+/** The parts of a status whose change causes an event. */
 interface Reported {
   readonly conditions?:
     | readonly { readonly type: string; readonly status: Condition['status']; readonly reason: string }[]
@@ -73,7 +74,7 @@ export class Reporter {
     const told = tell(judged.outcome, addressOf(context, object), () => factsOf(context, judged));
     if (object === undefined) this.reportOnCluster(context, judged, told.outcome);
     else await this.reportOnObject(context, object, judged, told, signal);
-    // Mark it only after the write, so that the next reconcile repeats a write that has failed.
+    // Mark the timeline as reported only after the write, so that the next reconcile repeats a write that has failed.
     context.tracking.markReported();
     await inventory.prune(context, judged, signal);
   }

@@ -7,7 +7,10 @@ import type { Judged, ReconcileContext } from './steps.ts';
 
 /** The interval between reconciles while something is in progress. */
 export const PROGRESS_INTERVAL_MS = 5_000;
-/** The interval while only a person can change anything, or something else will enqueue the timeline. */
+/**
+ * The interval between reconciles while only a person can change anything, or while something else will enqueue the
+ * timeline.
+ */
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
 /**
@@ -16,7 +19,10 @@ const AGAIN_MS_MIN = 500;
 const DETACHED_MS_MIN = 2_000;
 /** The shortest interval for checking whether the compute uses the new list of safekeepers. */
 const NEW_LIST_MS_MIN = 60_000;
-/** Intervals grow by this for each timeline, so that at most 50 waiting timelines are read a second. */
+/**
+ * The interval between reconciles grows by this for each waiting timeline, so that at most 50 of them are read a
+ * second.
+ */
 const POLL_MS_EACH = 20;
 
 /**

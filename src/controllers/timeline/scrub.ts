@@ -14,13 +14,14 @@ type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
 
 /** The most segments that one round compares. A safekeeper hashes that many in about half a second. */
 const ROUND_SEGMENTS_MAX = 16;
-/** Limits a comparison, because the timeline's reconcile waits for it. */
+/** The time limit for comparing WAL between members. The timeline's reconcile waits for that comparison. */
 const TIMEOUT_MS = 20_000;
 
 /**
  * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as
- * damaged. It marks only as many as leave enough witnesses for a repair, and the rest after that. That is safe: they
- * still know how far their log goes, and `restore` takes each WAL record from a member that has it intact.
+ * damaged. It marks only so many that enough witnesses remain for a repair, and marks the others after that repair.
+ * That is safe: a damaged member still knows where its log ends, and `restore` takes each WAL record from a member that
+ * has it intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -48,8 +49,8 @@ export async function scrub(
 }
 
 /**
- * Checks known damage again when a member's files look complete. That alone proves nothing: they also look complete
- * once the bad segment is uploaded, and all members then read the same object. Undefined without a response.
+ * Checks known damage again when a member's files look complete. Complete files alone prove nothing: they also look
+ * complete once the bad segment is uploaded, and all members then read the same object. Undefined without a response.
  */
 export async function recheckDamage(
   context: ReconcileContext,
@@ -87,8 +88,8 @@ export async function recheckDamage(
 }
 
 /**
- * Whether the segment begins with zeros. A missing file cannot have been uploaded, but one that was created again empty
- * can.
+ * Whether the segment begins with zeros. A safekeeper cannot have uploaded a missing file, but it can have uploaded one
+ * that was created again empty.
  */
 async function hasHole(
   { timeline }: ReconcileContext,

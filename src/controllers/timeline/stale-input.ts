@@ -61,7 +61,7 @@ function changeOf(
   return paused ?? (isDeepStrictEqual(now.value, before) ? undefined : `the ${kind}'s spec has changed`);
 }
 
-/** One read of a cluster serves all its timelines that are about to be restored. */
+/** Reads SafekeeperClusters from the API server so that one read serves all timelines that are about to be restored. */
 export function sharedClusters(
   read: (key: ObjectKey, signal: AbortSignal) => Promise<SafekeeperCluster>,
   clock: Pick<Clock, 'monotonicMs'>,

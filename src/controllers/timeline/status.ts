@@ -37,7 +37,9 @@ import { storeCommand } from '../../api/command.ts';
 import type { Address, Advice } from '../../domain/advice.ts';
 import { addressOf, addressOfObject, type Told } from './advise.ts';
 
-/** The whole status for server-side apply, which removes missing fields. */
+/**
+ * Builds the timeline's whole status. It has to be complete, because server-side apply removes fields that are missing.
+ */
 export function buildStatus(
   context: ReconcileContext,
   object: SafekeeperTimeline,
@@ -129,7 +131,7 @@ function outcomeEntries(
   };
 }
 
-/** Whether commits have gone on for `ageMs` since the positions were stored. */
+/** Whether the stored positions are at least `ageMs` old, and there have been commits since. */
 export function arePositionsOutdated(
   before: SafekeeperTimelineStatus,
   after: SafekeeperTimelineStatus,
@@ -145,7 +147,7 @@ export function arePositionsOutdated(
 }
 
 /**
- * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone have not. With
+ * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone are not enough. With
  * `isTransientProgress`, changes of progress are ignored too.
  */
 export function needsStatusUpdate(
@@ -161,8 +163,8 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether a rescue only waits for the restart that its status has announced. That is not written, because it would cost
- * a write for each of the safekeeper's timelines.
+ * Whether a rescue only waits for the restart that its status has announced. The status is not written then, because
+ * every restart would cost a write for each of the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
@@ -186,13 +188,13 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       safekeeperId,
       state,
       generation,
-      // `lostSince` counts, because it changes when the clock is set, and tells the next operator which losses came
-      // together.
+      // A change of `lostSince` is written. It changes when the clock is set, and it tells the next operator which
+      // losses came together.
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
-    // The part of the message about an ignored annotation counts: its author waits for a response, and no other field
+    // A change in the note about an ignored annotation is written: its author waits for a response, and no other field
     // shows it.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
@@ -206,7 +208,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // The message of a pause counts, because it says when the pause ends.
+      // A change in the message of a pause is written, because that message says when the pause ends.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];
@@ -248,8 +250,8 @@ export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryE
 }
 
 /**
- * The entry of a failed attempt. It takes the time of the next one from the plan, which shortens the backoff while
- * commits wait.
+ * The status entry of a failed attempt. The time of the next attempt comes from the plan, which shortens the backoff
+ * while commits wait.
  */
 function failedEntry(failed: FailedRecovery | undefined, plan: Plan): RecoveryEntry | undefined {
   if (failed === undefined) return undefined;

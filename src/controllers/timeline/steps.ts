@@ -40,7 +40,7 @@ export interface ReconcileContext extends Observer {
   readonly spec: TimelineSpec | undefined;
   readonly specProblem: string | undefined;
   readonly settings: RecoverySettings;
-  /** Why nothing may change now, if so. */
+  /** Why the timeline is paused, so that nothing may change; undefined if it is not paused. */
   readonly paused: string | undefined;
   /** Time in ms until the object's own pause ends by itself; infinite otherwise. */
   readonly resumesAfterMs: number;
@@ -73,18 +73,18 @@ export interface WantedMigration {
 /** The state of a rescue, or of the plan for one, after this reconcile. */
 export interface Rescuing {
   readonly entry: RescueEntry | undefined;
-  /** Undefined when the stored ones stay. */
+  /** The rescue's notes for `status.internal`; undefined if the stored notes stay. */
   readonly notes?: RescueNotes;
   /**
    * Undefined unless the rescue is under way. `Preparing`: it will soon need a restart, and other rescues wait to share
    * that.
    */
   readonly stage?: 'Preparing' | 'Running';
-  /** The member for whose planned restart it waits. */
+  /** The member whose planned restart the rescue waits for. */
   readonly restarting?: SafekeeperId | undefined;
   /** The seed for the safekeeper that is to be restarted. */
   readonly seed?: Seed | undefined;
-  /** The members that may get that seed in any order. */
+  /** The members that may get `seed` in any order. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** A new baseline, which replaces all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;
@@ -107,7 +107,7 @@ export interface Acted {
    */
   readonly pending?: {
     readonly kind: 'Pull' | 'Migrate';
-    /** The status need not show it before the next reconcile. */
+    /** Set if the work may start without a status write. The status then shows it from the next reconcile on. */
     readonly isUnannounced?: boolean;
     start(): void;
     drop(): void;
@@ -118,9 +118,9 @@ export interface Acted {
 export interface Judged extends Acted {
   readonly outcome: Outcome;
   readonly verdict: TimelineVerdict;
-  /** The verdict before. */
+  /** The verdict of the previous reconcile. */
   readonly previous: TimelineVerdict | undefined;
-  /** Whether nothing of the timeline is left to remember. */
+  /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
   /** Time in ms for which the timeline has been gone, or has waited for the same reason. */
   readonly waitedMs: number;

@@ -12,7 +12,7 @@ export interface AcceptedRepair {
   readonly seed: Seed | undefined;
 }
 
-/** The most seeds that one restart plants. Each takes up to 500 bytes of the pod's annotation. */
+/** The most seeds that one restart creates. Each takes up to 500 bytes of the pod's annotation. */
 const SEEDS_MAX = 250;
 
 /**
@@ -62,7 +62,7 @@ export function findRepairs(
   return new Map(
     [...spare, ...deadlocked].map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
-      // Prefer any cause to `ReplicaStuck`, because the restart may have nothing to replace for a stuck replica.
+      // Report any other cause before `ReplicaStuck`, because `restore` may find nothing to replace in a stuck replica.
       const causes = own.map(({ verdict }) => causeOf(verdict));
       const cause = isForRescue(id) ? 'Rescuing' : (causes.find((each) => each !== 'ReplicaStuck') ?? causes[0]);
       return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];
@@ -78,8 +78,8 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether `id` is the only member that is not sound. If the timeline needs it even so, as with two members, no better
- * moment for the repair will come.
+ * Whether `id` is the only member that is not sound. The timeline may need it even so, for example if it has only two
+ * members. Waiting would not help then, so the repair may go ahead.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -91,8 +91,8 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's own rescue can go on only by this restart. That is so if the member that could commit
- * meanwhile was given up, or if the restart plants a seed, which replaces no later WAL.
+ * Whether the timeline's own rescue can go on only by this restart. That is so if the rescue has given up the member
+ * that could keep commits going meanwhile. It is also so if the restart creates a seed, which never replaces later WAL.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
@@ -176,8 +176,8 @@ export function isRepairBlocked(
 }
 
 /**
- * Whether the repair replaces a seal. Under the storm brake, only a seal beside a survivor with a waiting compute has
- * this reason.
+ * Whether the repair replaces a seal. Under the storm brake, a verdict has the reason `ReplicaSealed` only if a compute
+ * is waiting on the last replica.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
@@ -188,8 +188,9 @@ function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
 }
 
 /**
- * Whether no commit can be lost while a sound member is away. A sealed or corrupt replica does not vote, and a damaged one
- * votes with its true position. A hollow one could elect a leader that lacks commits.
+ * Whether commits would only pause, and none could be lost, while a sound member is away. A sealed or corrupt replica
+ * does not vote, and a damaged one votes with its true position. But a hollow one could elect a leader that lacks
+ * commits.
  */
 function mayPause(
   { verdict, isStale }: JudgedTimeline,

@@ -14,9 +14,10 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
- * Whether the timeline is known to lose nothing while all of `group` are away: they have only seals of it, and its other
- * members are too few to commit. The seals matter for another reason too. While `restore` runs, it tells its peers that it
- * lacks a sealed timeline, but nothing about a replica, and no peer creates a seed without an answer.
+ * Whether the timeline is known to lose nothing while all of `group` are away: it is sealed on each of them, and its
+ * other members are too few to commit. Seals are required for a second reason too. A running `restore` tells its peers
+ * that it lacks a sealed timeline, but says nothing about a timeline of which it has a replica. And no peer creates a
+ * seed without an answer.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

@@ -37,7 +37,7 @@ export interface TimelineVerdict {
    * those.
    */
   readonly isRemarkable: boolean;
-  /** Whether it has to be read again before its next periodic check. */
+  /** Whether the timeline has to be read again before its next periodic check. */
   readonly needsAttention: boolean;
   /** Witnesses that the compute does not stream to, or that have not caught up. */
   readonly detached?: Ids | undefined;
@@ -48,15 +48,16 @@ export interface TimelineVerdict {
    * respond.
    */
   readonly bad?: SafekeeperId | undefined;
-  /** Id of the proposal by which a person has allowed that repair. */
+  /** The id of the proposal by which a person has accepted that the repair may lose commits. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The person's decision that is being carried out, even while its member is away. A roster must not name any other.
+   * The id of the person's decision that is being carried out, even while the member concerned is unreachable. A roster
+   * must not name any other decision.
    */
   readonly decisionInForce?: string | undefined;
-  /** The seed that the repair plants in place of the replica. Undefined if it makes a copy. */
+  /** The seed that the repair creates in place of the replica. Undefined if the repair copies a replica instead. */
   readonly seed?: Seed | undefined;
-  /** The members that still lack that seed, if they may get it in any order. */
+  /** The members that still lack `seed`, if they may get it in any order. */
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
   /** For a branch: the id of the ancestor's rescue that gave up its branch point. */
@@ -72,7 +73,7 @@ export interface TimelineVerdict {
   /** Whether the timeline's settings let the operator restart the member in `repair`. */
   readonly allowsRestart?: boolean;
   readonly isTermAhead: boolean;
-  /** Why the storage controller has not changed its members yet. */
+  /** Why the storage controller has not changed the timeline's members yet. */
   readonly migrationProblem: string | undefined;
 }
 
@@ -102,7 +103,7 @@ export function hasNoneToSpare(verdict: TimelineVerdict, isUp: (id: SafekeeperId
 
 /**
  * Whether the timeline needs the safekeeper now, or might need it. `isUp` says that a safekeeper responded to the last
- * scan, and is not about to stop. `status.maintenance` and the repairs rest on this alone.
+ * scan, and is not about to stop. `status.maintenance` and the repairs ask only this function.
  */
 export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
   const { verdict } = record;

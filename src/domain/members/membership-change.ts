@@ -20,8 +20,9 @@ export interface MissedMembership {
 }
 
 /**
- * Finds members that lack a finished configuration. The storage controller sends that to a majority and never again, even
- * if the change is repeated. Undefined during a change, which sends its configurations itself.
+ * Finds members that lack the configuration of a finished change. The storage controller sends that configuration to a
+ * majority and never again, even if the change is repeated. Undefined during a change, because the change itself still
+ * sends its configurations.
  */
 export function missedMembership(
   observation: Observation,
@@ -53,10 +54,10 @@ export function outdatedMembers(
 
 /**
  * The configuration that the operator should deliver now, because some members have not received it within the grace
- * period. Only in the mode `Automatic`. One member that has it is enough, because the storage controller stores each
- * configuration before it tells any safekeeper. There are two cases. If the other members with a finished configuration
- * have lost their disks, no commit succeeds until it is delivered. And the joint configuration of an interrupted change
- * must reach all members before the storage controller continues.
+ * period. It does so only in the mode `Automatic`. One member that has the configuration is proof enough, because the
+ * storage controller stores each one before it tells any safekeeper. Delivery matters in two cases. If the other
+ * members that had a finished configuration have lost their disks, no commit succeeds without it. And the joint
+ * configuration of an interrupted change must reach all members before the storage controller continues.
  */
 export function dueDelivery(
   input: PlanInput,

@@ -16,12 +16,16 @@ export const MIGRATIONS_MAX = 8;
 /** A change of a timeline's safekeepers that the storage controller has to carry out. */
 export interface Migration {
   /**
-   * `Abort` undoes a change that was begun for a replacement. That works until the storage controller has committed it.
+   * `Abort` undoes a change that was begun to replace a safekeeper. That works only until the storage controller has
+   * committed the change.
    */
   readonly kind: 'Migrate' | 'Abort';
   /** The safekeeper that leaves the timeline. */
   readonly leaving: SafekeeperId;
-  /** The new members, in the storage controller's own order. It would take another order for a different change. */
+  /**
+   * The new members, in the storage controller's own order. The controller would treat the same ids in another order as
+   * a different change.
+   */
   readonly target: readonly SafekeeperId[];
   /**
    * New members that may have lost the timeline since the change began. Only a recovery may fill them: the storage
@@ -34,7 +38,7 @@ export interface Migration {
    * need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
-  /** Those of them that do not respond now, and may return. */
+  /** The safekeepers of `givenUpBy` that do not respond now, and may return. */
   readonly absent: readonly SafekeeperId[];
 }
 
@@ -47,7 +51,9 @@ export interface MigrationInput {
   readonly isConfirmed: boolean;
   /** Whether a safekeeper may be replaced now. */
   readonly mayLeave: (id: SafekeeperId) => boolean;
-  /** Whether a new member has the timeline with its own history, or still the tombstone of its last exclusion. */
+  /**
+   * Whether a new member has lost nothing: it has an intact replica, or still has the tombstone of its last exclusion.
+   */
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /** Whether too few of the new members have the timeline for a recovery to fill an empty one. */
   readonly isStuck: boolean;
@@ -56,9 +62,10 @@ export interface MigrationInput {
 }
 
 /**
- * The next step towards `replacements` for a timeline with a membership configuration. A change that was begun is always
- * continued: until it ends, every commit needs a majority of both the old and the new members. Even after the last
- * configuration the request is repeated until it succeeds, because computes may not know of it yet.
+ * The next migration that `replacements` asks for, in a timeline with a membership configuration. A change that was
+ * begun is always continued: until it ends, every commit needs a majority of both the old and the new members. Even
+ * when the safekeepers have the final configuration, the request is repeated until it succeeds, because computes may
+ * not know the new members yet.
  */
 export function planMigration(input: MigrationInput): Migration | undefined {
   const { members, replacements, begun } = input;

@@ -77,7 +77,7 @@ function setsOf(membership: Membership): SafekeeperId[][] {
   return sets.map((set) => sortedIds(set.map((member) => member.id)));
 }
 
-/** Equal for equal member sets. */
+/** A key that is the same for the same sets of members. */
 export function setKey(sets: readonly (readonly SafekeeperId[])[]): string {
   return sets.map((set) => sortedIds(set).join(',')).join('|');
 }

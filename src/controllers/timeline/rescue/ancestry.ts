@@ -6,7 +6,8 @@ import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdi
 import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
-// What the rescues of a tenant's timelines tell each other, through their verdicts and their branch facts.
+// How a rescue's loss reaches the tenant's other timelines: each branch reads the verdicts and `BranchFacts` of its
+// ancestors.
 
 export const DEPTH_MAX = 1_000;
 
@@ -47,8 +48,8 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the timeline may be built on WAL that its tenant has given up, which only the pageserver can say. If the timeline
- * `isNew`, the pageserver's last list may be older than the timeline.
+ * Whether the timeline has to wait for the pageserver to say if it is a branch of WAL that its tenant has given up. If
+ * the timeline `isNew`, the pageserver's last list of branches may be older than the timeline.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -60,7 +61,10 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
   return positions.read(timeline)?.answer.kind !== 'NoTimeline' || isNew;
 }
 
-/** Returns the part of the verdict that branches read, and has them reconciled when it says that they are lost. */
+/**
+ * Returns the fields of the verdict that this timeline's branches read. If those say that branches are lost, it also
+ * has the branches reconciled.
+ */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,
   entry: RescueEntry | undefined,
@@ -97,7 +101,10 @@ export function withDescendants(
   return [...all];
 }
 
-/** Changes the branch facts of one of the tenant's timelines, and has each other branch that this concerns judged again. */
+/**
+ * Changes the `BranchFacts` of one of the tenant's timelines, and has every other branch that the change affects judged
+ * again.
+ */
 export function learnBranchFacts(
   { cluster, timeline, clock }: ReconcileContext,
   owner: TimelineRecord,

@@ -8,19 +8,23 @@ import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
-// "Branches" in docs/internals/rescue.md. Neon does not say when a branch was created, so only a person knows which history it has.
+// Branches that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say when a
+// branch was created, so only a person knows which history such a branch has.
 
 /** A pageserver that has restarted finds a timeline's safekeepers within this time. */
 const CATCH_UP_MS = 60_000;
 
-/** Undefined unless the timeline or one of its ancestors is a branch in doubt. Carries out a person's decision about that. */
+/**
+ * The outcome if the timeline or one of its ancestors is a branch in doubt; otherwise undefined. If a person has
+ * decided on that branch, this also carries the decision out.
+ */
 export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   const doubt = findDoubt(context);
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // The annotation is never marked as handled, because its id fits no later doubt. So it also counts for an operator that finds
-  // an older ledger.
+  // The annotation is never marked as handled. That is safe, because its id fits no later doubt, and it lets an
+  // operator that starts from an older ledger apply the decision again.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(

@@ -20,28 +20,34 @@ import type { Observed } from '../steps.ts';
 
 // What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
 
-/** Segments between two looks at a long run of remote WAL. */
+/** To find the end of the WAL in remote storage, the search first skips this many segments at a time. */
 const STRIDE = 64n;
 const STRIDES_MAX = 1_024;
 const TAIL_BYTES = 8n;
 const USUAL_PG_PORT = 5454;
 const TOMBSTONES_KNOWN_MS = 60_000;
-/** The storage controller answers ten requests a second for a tenant. Without a quorum it can begin a move, but not make one. */
+/**
+ * How long the storage controller's list of members is cached. The controller answers only ten requests a second for a
+ * tenant. The list stays valid, because without a quorum the controller can begin a migration, but not finish one.
+ */
 const PLACEMENT_KNOWN_MS = 5 * 60_000;
 
 interface Tombstones {
   readonly atMs: number;
-  /** An upgrade ends the process that has answered. */
+  /**
+   * The safekeeper's process that gave the answer. An upgrade ends that process, and the answer then no longer holds.
+   */
   readonly process: ProcessStart | undefined;
   readonly isLasting: Promise<boolean>;
 }
 
-/** By client, so that the timelines of a rescue share one request. */
+/** The answers, cached for each safekeeper's client, so that all timelines of a rescue share one request. */
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * See `RescueInput.hasLastingTombstones`. The release that gave tombstones a generation also began to refuse a pull with a
- * configuration that lacks the safekeeper. Older ones only fail to find the timeline, which does not exist.
+ * Finds `RescueInput.hasLastingTombstones`, by asking each member to pull a timeline that does not exist, with a
+ * configuration that lacks that member. The Neon release that gave tombstones a generation also began to refuse such a
+ * pull. Older releases only fail to find the timeline.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,
@@ -52,13 +58,14 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined) return false;
-    // Only a refusal is worth a request for the process.
+    // Check for a new process only if the safekeeper was too old, or was never asked. That saves a request for all
+    // others.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
     const isRecent = known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS;
     if (isRecent && (!wasLasting || known.process === process)) return await known.isLasting;
-    // A `restore` that responds in its place refuses every pull.
+    // Do not ask while `restore` responds in place of the safekeeper, because it refuses every pull.
     if (cluster.isWaiting(id)) return false;
     const request = { timeline: nowhere, hosts: [handle.peerUrl], membership: borrowedBy((id + 1n) as SafekeeperId) };
     const isLasting = handle.client.pullTimeline(request, limits.probeTimeoutMs, signal).then(
@@ -75,8 +82,9 @@ export async function findLastingTombstones(
 }
 
 /**
- * See `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs no access to
- * the bucket. A replica with a file of the segment in question cannot see the upload of that segment.
+ * Finds `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs
+ * no access to the bucket. But a safekeeper that has its own file for a segment reads that file, and cannot see the
+ * segment in remote storage.
  */
 export async function findRemoteWal(
   { observation, cluster, timeline, record }: Observed,
@@ -85,7 +93,7 @@ export async function findRemoteWal(
 ): Promise<Lsn | undefined> {
   if (pageserver.kind !== 'Position') return undefined;
   const { baseline } = record.positions;
-  // The end of another history says nothing about this one.
+  // Ignore replicas of another history: where they end says nothing about the baseline's history.
   const replicas = answersOf(observation).filter(
     ({ status }) => baseline === undefined || !hasWal(status) || relate(baseline, status).kind !== 'Other',
   );
@@ -118,7 +126,8 @@ export async function findRemoteWal(
       return INVALID_LSN;
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
     for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
-    // A compute may have filled the replica meanwhile, which has then read its own files.
+    // Discard the result if the replica has grown. A compute may have filled it meanwhile, and the safekeeper has then
+    // read its own files.
     const now = await client.timelineStatus(timeline, signal);
     return now.kind === 'Status' && now.status.flushLsn === reader.status.flushLsn
       ? lsn((last + 1n) * size)
@@ -129,13 +138,19 @@ export async function findRemoteWal(
   }
 }
 
-/** Safekeepers tell each other how far they have uploaded. */
+/**
+ * The end of the uploaded segments after `end`, as the safekeepers report it. They tell each other how far they have
+ * uploaded.
+ */
 function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigint): Lsn | undefined {
   const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
   return announced > end && announced % segmentBytes === 0n ? announced : undefined;
 }
 
-/** Whether the uploads are of a history in which no record begins where the pageserver stands. */
+/**
+ * Whether the segments in remote storage are from another history, because no WAL record begins in them at the
+ * pageserver's position.
+ */
 async function missesPageserver(
   observed: Pick<Observed, 'cluster' | 'timeline'>,
   { id, status }: Holder,
@@ -147,7 +162,10 @@ async function missesPageserver(
   return end === lowestLsn && (await isWithinRecord(readByte, end, status.walSegmentSize)) === true;
 }
 
-/** The segment after `end` in which the timeline has begun again. It has zeros before that start, which no pageserver gets past. */
+/**
+ * The number of the segment after `end` in which the timeline has begun again; infinite if there is none. That segment
+ * has zeros before the new start, and no pageserver can read past those.
+ */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
   const hasZeros = startLsn > end + PAGE_HEADER_BYTES_MAX && startLsn % segmentBytes > PAGE_HEADER_BYTES_MAX;
@@ -187,7 +205,9 @@ export function byteReaderOf(
   };
 }
 
-/** See `RescueInput.membership`. The storage controller knows best, then a replica, then the baseline. */
+/**
+ * Finds `RescueInput.membership`. The storage controller's answer is preferred, then a replica's, then the baseline's.
+ */
 export async function findMembership(
   observed: Observed,
   members: Members,

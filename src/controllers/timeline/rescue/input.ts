@@ -19,7 +19,7 @@ import { findSnapshots } from './snapshots.ts';
 
 // Gathers what the rules of domain/rescue ask for.
 
-/** No step rests on an older position of the pageserver. */
+/** A rescue takes no step on a reading of the pageserver that is older than this. */
 export const READING_AGE_MAX_MS = 5_000;
 export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
 
@@ -27,7 +27,7 @@ export function readPageserver({ cluster, timeline, record, rescue }: Observed):
   if (cluster.pageservers === undefined) return NOT_ASKED;
   const { positions } = cluster.pageservers;
   const isRecent = (positions.read(timeline)?.ageMs ?? Infinity) <= READING_AGE_MAX_MS;
-  // A rescue that is under way looks again by itself.
+  // Ask for a reconcile when the new reading arrives, unless a rescue is under way: that polls by itself.
   return positions.read(timeline, isRecent || isUnderWay(rescue) ? undefined : () => cluster.enqueue(record, 'user'));
 }
 
@@ -90,7 +90,10 @@ export function lastCommitOf(
   return { lsn, atMs: Date.parse(lastKept), pageserverStartedMs: Date.parse(pageserverStarted) };
 }
 
-/** Only a plan may choose between two histories: a rescue that is under way was decided without the second. */
+/**
+ * The baseline that the rescue works with. Only a new plan may choose between two conflicting histories. A rescue that
+ * is under way was decided before the second history was known.
+ */
 function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
@@ -102,7 +105,7 @@ export function pendingAnnotation({ object, status }: Observed): string | undefi
   return given === status.lastHandledRescue ? undefined : given;
 }
 
-/** Whether the pageserver knows the timeline not even as an archived one. */
+/** Whether the pageserver does not know the timeline at all, not even as an archived one. */
 export async function isDeletedAtPageserver({ cluster, timeline }: Observed, signal: AbortSignal): Promise<boolean> {
   try {
     const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
@@ -116,7 +119,10 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
   }
 }
 
-/** It is judged when the loss shows, and holds as long as no later WAL does. */
+/**
+ * Whether the timeline was idle before its loss. That is judged once, when the loss is noticed, and stays true unless
+ * later WAL turns up.
+ */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,
   plan: RescuePlan,
@@ -133,13 +139,19 @@ export function judgeRest(
   });
 }
 
-/** Protected members are excluded only where they have neither a replica nor a seal. */
+/**
+ * Whether the rescue may have to exclude a member. In pods with `restore`, that happens only where a member has neither
+ * a replica nor a seal.
+ */
 function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
   const answers = managed.map((id) => observation.get(id)?.answer);
   return managed.length === 0 || answers.some((answer) => answer?.kind === 'NotFound' && answer.seal === undefined);
 }
 
-/** See `RescueInput.readers`. None if the exclusions before a probe could not be undone. */
+/**
+ * Finds `RescueInput.readers`. There are none with lasting tombstones, because looking for partial segments may need
+ * exclusions, which could then not be undone.
+ */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();
   for (const id of hasLastingTombstones ? [] : managed) {

@@ -26,12 +26,15 @@ import type { BranchPoint } from '../../../domain/history/ingested.ts';
 import type { Acted, Observed } from '../steps.ts';
 import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
-// Keeps a timeline's branch facts, in whichever way its WAL is given up.
+// Updates a timeline's `BranchFacts` whenever some of its WAL is given up, with or without a rescue.
 
 /** In these phases the rescue's own seeds look like a timeline that has begun again. */
 const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
 
-/** `before` is the baseline that the reconcile began with. */
+/**
+ * Stores which branches are lost or in doubt after this reconcile. `before` is the baseline that the reconcile began
+ * with.
+ */
 export function learnLostBranches(observed: Observed, acted: Acted, before: Baseline | undefined): void {
   const { record, clock } = observed;
   const known = record.branches;
@@ -46,7 +49,10 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   if (facts !== known) learnBranchFacts(observed, record, facts);
 }
 
-/** No safekeeper has the branch, and the pageserver does not list it, not even as an archived one. */
+/**
+ * Whether the branch was deleted: no safekeeper has it, and the pageserver does not list it, not even as an archived
+ * one.
+ */
 function isDeleted({ cluster, timeline: { tenantId } }: Observed, timelineId: TimelineId): boolean {
   const [branch, positions] = [{ tenantId, timelineId }, cluster.pageservers?.positions];
   return (
@@ -65,8 +71,9 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * Stores the furthest branch point as the baseline's `owedLsn`. While a member does not respond, the others can elect a compute
- * that writes past that point. A rescue needs no such note, because its plan lists the branches.
+ * Stores the furthest branch point as the baseline's `owedLsn`. While a member does not respond, the others could elect
+ * a compute that writes past that point, and hides the loss. A rescue does not need this, because its plan lists the
+ * branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -95,11 +102,15 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
   return true;
 }
 
-/** The position after which this reconcile has given WAL up, or found it replaced. */
+/**
+ * The *cut*: the LSN after which this reconcile has given up WAL, or has found it replaced. Undefined if there is none.
+ */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without pageservers no cut is stored. If they are named much later, their list has the branches of the new history.
+  // Store no cut without `spec.pageservers`. If pageservers are named much later, their list would have branches of the
+  // new history, which are not in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
-  // After each crash the pageserver may have taken either of two histories, whichever it has now.
+  // When a conflict ends, cut where the two histories diverge. The pageserver may have switched between them at each
+  // crash, so a branch after that LSN may belong to either.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return (
@@ -110,7 +121,10 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   );
 }
 
-/** Where a compute may have written past a branch point before the returning members were read. */
+/**
+ * The LSN from which a new compute may have written past a branch point, before the operator could read the returning
+ * members.
+ */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
   { planned }: Acted,
@@ -120,7 +134,10 @@ function possibleCut(
   return electionBeforeOwed(before, planned.baseline, cluster.pageservers?.positions.ingested(timeline)?.startedMs);
 }
 
-/** Where the timeline has begun again before its first baseline was stored, once an old disk shows that. */
+/**
+ * The LSN at which the timeline began again, if that was before its first baseline was stored, and an old disk now
+ * shows it.
+ */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
     return undefined;
@@ -135,7 +152,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // Only the first time counts: the same plan comes again until the pod restarts.
+  // Cut only the first time that a forced copy is planned. The same plan is made in every reconcile until the pod
+  // restarts.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -148,7 +166,7 @@ function cutByPerson(
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
 }
 
-/** Where a compute has gone on with another history. */
+/** The LSN from which a compute has gone on with another history, without a person's decision. */
 function cutByNeon(
   { rescue, status, ingested }: Observed,
   { planned, rescuing }: Acted,
@@ -162,7 +180,8 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // A pageserver that still stands where the plan saw it has taken nothing of a repeated term.
+    // If the new history repeats a term, and the pageserver has not moved since the plan, it has read none of that
+    // history. The cut is then no earlier than its position.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -173,18 +192,22 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // The plan's branch points may lie after the end of the baseline, which a new compute then does not contradict.
+  // Cut at a new compute's first term, even if that does not contradict the baseline. The plan's lost branch points may
+  // lie after the baseline's end.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
 
-/** A pageserver that does not say may have started just now. */
+/** Wall time at which the pageserver started. Infinite if it does not say, because it may have started just now. */
 function pageserverStartedMs(plan: RescueEntry | undefined): number {
   const started = plan?.times?.pageserverStarted;
   return started === undefined ? Infinity : Date.parse(started);
 }
 
-/** Adds the result of the timeline's last rescue. A lost branch also lists itself, because Neon can detach it from its ancestor. */
+/**
+ * Adds the branches that the timeline's last rescue has lost. A lost branch also lists itself as lost, because Neon can
+ * detach it from its ancestor.
+ */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
   const [lostWith, wasLostWith] = [lostWithOf(entry), known.lost.get(timelineId)];
@@ -196,8 +219,9 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * Judges the branches that begin after a cut. One is lost if it was seen before the new history reached its branch point. The
- * others are in doubt, up to the first list that was read after the cut. Later ones belong to the new history.
+ * Judges the branches that begin after `cutLsn`, where WAL was given up. A branch is lost if it was seen before the new
+ * history reached its branch point. The other branches are in doubt, up to those in the pageserver's first list after
+ * the cut. Branches that appear later belong to the new history.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

@@ -7,8 +7,9 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks each `peer_horizon_lsn` that a rescue has given up as void. A `restore` without the baseline would otherwise take all
- * replicas for hollow, and seal its own. The next reconcile repeats a request that has failed.
+ * Marks as void each `peer_horizon_lsn` that comes from a history which a rescue has given up. A `restore` without the
+ * baseline would otherwise take all replicas for hollow, and seal its own. If a request fails, the next reconcile
+ * repeats it.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -30,7 +31,10 @@ export async function voidOldHorizons(
   }
 }
 
-/** Whether the timeline still ends where the rescue has left it. Once it has gone on, a horizon past its end may show a new loss. */
+/**
+ * Whether the timeline still ends where the rescue has left it. Once it has gone on, a `peer_horizon_lsn` past its end
+ * may show a new loss, and must stay.
+ */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (
     rescue?.phase === 'Copying' || (rescue?.phase === 'Done' && baseline !== undefined && baseline.endLsn <= rescue.lsn)

@@ -44,8 +44,8 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // The replica's generation is reset first. A tombstone refuses every generation up to that of the exclusion, and an
-      // exclusion cannot have a lower one than the replica.
+      // Reset the replica's generation before the exclusion. A tombstone refuses every generation up to that of the
+      // exclusion, and an exclusion cannot have a lower generation than the replica.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -98,7 +98,10 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
   return rescue;
 }
 
-/** All seeds store the WAL record before any hears that it is committed. */
+/**
+ * Writes the rescue's WAL record in two rounds, so that all seeds have stored it before any is told that it is
+ * committed.
+ */
 async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'AppendRecord' }>, signal: AbortSignal) {
   const { timeline, observation } = observed;
   const { ids, term, lsn: from, pgVersion } = step;

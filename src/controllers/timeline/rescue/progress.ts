@@ -39,17 +39,25 @@ interface Offer {
   readonly entry: RescueEntry;
   readonly decision: string;
   readonly obstacle: Obstacle | undefined;
-  /** An annotation that does not begin it. */
+  /** The value of a rescue annotation that does not begin this plan. */
   readonly ignored: string | undefined;
   readonly handled: string | undefined;
 }
 
 const POLL_MS = 1_000;
-/** Time between two looks at a waiting rescue, for each tracked timeline. So at most 50 rescues a second are looked at. */
+/**
+ * The interval at which a waiting rescue is reconciled grows by this for each tracked timeline. So at most 50 rescues
+ * are reconciled a second.
+ */
 const POLL_MS_EACH = 20;
-/** The same while they wait for a restart. It is longer, because the scans notice a restart. */
+/**
+ * Like `POLL_MS_EACH`, for rescues that wait for a restart. It is longer, because the scans notice a restart anyway.
+ */
 const RESTART_POLL_MS_EACH = 100;
-/** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
+/**
+ * If a phase lasts longer than this, a person should look at it, and it no longer holds back the restarts of other
+ * rescues.
+ */
 const PHASE_MS_MAX = 3 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
@@ -118,13 +126,16 @@ export function inProgress(
   };
 }
 
-/** The baseline that begins with this phase. If there was a conflict, the decision ends it with the history that its plan has proposed. */
+/**
+ * The baseline that begins with this phase, if any. If there was a conflict, the decision resolves it in favour of the
+ * history that the plan has proposed.
+ */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
   return baselineAfter(input, rescue) ?? (isChosen ? input.baseline : undefined);
 }
 
-/** The result of the last rescue stays in the status, and a plan that is no longer needed does not. */
+/** Keeps the result of the last rescue in the status, and drops a plan that is no longer needed. */
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
@@ -165,8 +176,8 @@ export function retired(
 }
 
 /**
- * The result for a timeline that is retired; undefined for any other. A branch that a rescue has cut off is retired however sound
- * its own replicas are. A timeline stays retired until it is deleted, or the reason is gone.
+ * The result for a timeline that is retired; undefined for any other. A branch whose branch point was lost is retired
+ * even if its own replicas are intact. A timeline stays retired until it is deleted, or the reason is gone.
  */
 export function keepRetired(observed: Observed, ordinary: Planned, ancestry: Ancestry | undefined): Acted | undefined {
   const { cluster, timeline, status } = observed;

@@ -63,7 +63,10 @@ export class Rescuer {
     this.options = options;
   }
 
-  /** Takes the next step of a rescue that was decided. Undefined when the ordinary plan has the timeline. */
+  /**
+   * Takes the next step of a rescue that was decided. Returns undefined if the timeline should follow the ordinary
+   * recovery plan instead.
+   */
   async advance(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted | undefined> {
     const { rescue, status, tracking } = observed;
     const { members } = decision.planned;
@@ -83,7 +86,10 @@ export class Rescuer {
     return inProgress(observed, decision.planned, input, await this.take(observed, input, rescue, next, signal));
   }
 
-  /** Adds the plan for a rescue to what the ordinary plan has done, if one is needed, and begins it once it is decided. */
+  /**
+   * If the timeline needs a rescue, adds the rescue's plan to the result of the ordinary recovery plan. Begins the
+   * rescue once it is decided.
+   */
   async offer(observed: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
     const { cluster, rescue, status, record } = observed;
     const { members } = acted.planned;
@@ -92,7 +98,7 @@ export class Rescuer {
       return withResult(observed, acted);
     const reading = readPageserver(observed);
     const answer = reading?.answer;
-    // No plan is made from a position of the pageserver that is newer than the replicas' reads. They are read again first.
+    // Make no plan if the pageserver has advanced since the replicas were read. Read the replicas again first.
     const isNewer = answer?.kind === 'Position' && answer.highestLsn > (observed.ingested ?? answer).highestLsn;
     if (isNewer) cluster.enqueue(record, 'user');
     if (reading === undefined || isNewer) return { ...acted, rescuing: { entry: status.rescue } };
@@ -108,7 +114,8 @@ export class Rescuer {
     signal: AbortSignal,
   ): Promise<Acted> {
     const { object } = observed;
-    // The plan is made twice: the times of commits are read for a draft, and can change it.
+    // Plan twice. The first plan says for which LSNs the commit times have to be read, and those times can change the
+    // plan.
     const draft = judgePlan(observed, gathered, isFresh).plan;
     const times = await findTimes(observed, gathered, draft, signal);
     const input = { ...gathered, lastCommit: lastCommitOf({ ...planEntry(draft), times }) ?? gathered.lastCommit };
@@ -174,24 +181,33 @@ export class Rescuer {
   }
 }
 
-/** The annotation, unless it is only what is left of the last rescue. */
+/** The value of the rescue annotation, unless it is left over from the last rescue. */
 function strayAnnotation({ object }: Observed, { baseline }: RescueInput): string | undefined {
   const written = annotationOf(object, annotations.rescue);
   return written === undefined || parseDecision(written).id === baseline?.rescue ? undefined : written;
 }
 
-/** Clears the rescue's own problem during `Copying`. The ordinary plan copies then, and says what is in the way. */
+/**
+ * Clears the rescue's own problem during `Copying`. In that phase the ordinary recovery plan makes the copies, and
+ * reports any obstacle.
+ */
 function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefined {
   return entry?.phase === 'Copying' ? { ...entry, problem: undefined, ...NO_COMMAND } : entry;
 }
 
-/** An objection in the annotation stops `autoRescue` for as long as it is on the object, also if Git has restored it. */
+/**
+ * Whether `autoRescue` may act. `cancel` or an unclear value in the annotation stops it for as long as the annotation
+ * is on the object, also if Git has restored it.
+ */
 function allowsAutoRescue({ cluster, object }: Observed): boolean {
   const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   return cluster.spec.pageservers?.autoRescue === true && !mayObject(written);
 }
 
-/** A void annotation is marked as handled, so that it fits no later plan. That gives this plan another id. */
+/**
+ * Makes the plan, and compares the annotation with it. An annotation for another plan is marked as handled, so that it
+ * cannot begin a later plan. The handled value goes into the id, so the plan is then made again.
+ */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
   const earlier = earlierPlan(observed, input);
@@ -204,8 +220,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as the next plan needs it. Once the baseline knows of another history, only branches that are stored as lost
- * stay in it: a plan also lists those that a crashed pageserver lacks for a moment.
+ * The stored plan, as input for the next plan. Once the baseline knows of another history, its `lostBranches` keep only
+ * those that are stored as lost. A plan also lists branches whose branch point a crashed pageserver lacks only for a
+ * moment.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -235,7 +252,10 @@ function entryOf(
   };
 }
 
-/** The step that a held rescue may take. Even during a pause it undoes its temporary changes, and can be cancelled. */
+/**
+ * The step that a rescue may take while `veto` holds it back. Even during a pause it undoes its temporary changes, and
+ * can be cancelled.
+ */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;
   if (veto === 'NotLeading') return held;
@@ -265,8 +285,8 @@ async function attempt(
         obstacle: { ...refusal, problem: `The missing record cannot be written: ${problem} ${refusal.problem}` },
       };
     }
-    // An unreachable safekeeper is no problem yet, because the rescue itself restarts them. One that stays away makes the phase
-    // overdue.
+    // An unreachable safekeeper is not reported as a problem yet, because the rescue itself restarts safekeepers. If it
+    // stays away, the phase becomes overdue.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
     const isInTheWay =

@@ -5,7 +5,10 @@ import type { SafekeeperPod } from '../../access/discovery/pods.ts';
 
 type Pod = Partial<Pick<SafekeeperPod, 'sealed' | 'hasRestore'>> | undefined;
 
-/** What the pods report of the replicas that their seals have replaced. */
+/**
+ * What the pods report about outdated replicas that `restore` has moved to quarantine and sealed. This file calls them
+ * snapshots.
+ */
 export function findSnapshots(
   pods: ReadonlyMap<SafekeeperId, Pod>,
   timelineId: string,
@@ -27,8 +30,8 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 }
 
 /**
- * Whether the pod may have a sealed snapshot that it does not report. A report that is cut short names the seals with a snapshot
- * first.
+ * Whether the pod may have a replica of this timeline in quarantine that it does not report. A report that is cut short
+ * lists the seals with such a replica first.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

@@ -5,9 +5,9 @@ import { formatLsn, type Lsn, minLsn } from '../../../domain/lsn.ts';
 import { lostBytesOf, type RescueInput, type RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import type { Observed } from '../steps.ts';
 
-// What the positions of a plan mean in time.
+// Finds the wall times that belong to the LSNs of a rescue plan, so that people see which commits are lost.
 
-/** Those of the stored plan stay while it says the same. */
+/** The times for the plan. The stored times are reused while the plan's id and LSN stay the same. */
 export async function findTimes(
   { cluster, timeline, status, record }: Observed,
   input: RescueInput,
@@ -37,7 +37,8 @@ export async function findTimes(
   }
   const span = withReplacedSpan(record.positions.baseline, baseline).replacedSpan;
   if (span === undefined) return times;
-  // Both histories have the WAL before the span, so the pageserver knows its time whichever it has.
+  // Both histories share the WAL before the span, so the pageserver knows when it was committed, whichever history it
+  // has.
   const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
   return {
     ...times,
@@ -46,7 +47,10 @@ export async function findTimes(
   };
 }
 
-/** Otherwise the plan gives up the other history, or both, and nobody has noted when that one ended. */
+/**
+ * Whether the plan loses exactly this span. If not, it gives up the other history, or both, and the time at which that
+ * other history ended is unknown.
+ */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
 }

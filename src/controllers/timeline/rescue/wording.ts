@@ -20,7 +20,7 @@ import { hasWal, relate } from '../../../domain/history/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { beforeStop, byPerson } from '../repair-outcome.ts';
 
-/** What a person has to do. */
+/** Something that stops a rescue, and what a person has to do about it. */
 export type Obstacle = Pick<RescueEntry, 'refusal'> & Pick<Advice, 'action'> & { readonly problem: string };
 
 export function describeDisabled(observed: Observed): Obstacle {
@@ -314,8 +314,8 @@ function describeComputeInTheWay({ observation, rescue, record, timeline }: Obse
 }
 
 /**
- * Advice to stop a waiting compute before a seal is lifted on an old safekeeper. Removing the replica that it creates
- * would take a restart, which brings the seals of all timelines back.
+ * Advice to stop a waiting compute before a seal is lifted on a safekeeper with an old Neon. The compute would create a
+ * replica there, and removing that would take a restart, which brings back the seals of all timelines.
  */
 function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: RescueInput): string {
   return hasLastingTombstones === true && membership?.generation === 0
@@ -324,8 +324,8 @@ function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: R
 }
 
 /**
- * Names the timeline and the exception, because the cluster's status shows this right below the advice to stop no
- * compute.
+ * The advice to stop a compute. It names the timeline and says that this is an exception, because the cluster's status
+ * shows it right below the advice to keep computes running.
  */
 function stopCompute({ timelineId }: TenantTimelineId): string {
   return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
