@@ -1,3 +1,4 @@
+import { sentence } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import { type Deadlock, type Refusal, restartAll } from './restart.ts';
@@ -13,6 +14,8 @@ export interface LateRescue {
   /** Why the operator does not restart the pod that the rescue waits for. */
   readonly obstacle: Refusal | undefined;
   readonly deadlock: Deadlock | undefined;
+  /** Why `restore` has not repaired the timeline at that pod's last restart. */
+  readonly failure?: { readonly reason: string; readonly message: string } | undefined;
   /** Set once the rescue may be given up: the request that creates a branch, and where that would begin. */
   readonly branch: { readonly action: Action; readonly lsn: Lsn } | undefined;
 }
@@ -31,8 +34,12 @@ export function stepOfLateRescue(late: LateRescue): Advice {
   return { ...lastResort, text: `${first.text}. ${lastResort.text}` };
 }
 
-function endWait({ doing, lacksMember, obstacle, deadlock }: LateRescue): Advice {
+function endWait({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue): Advice {
   if (lacksMember) return { text: `${doing}, which is no longer in the cluster. Add it again` };
+  if (obstacle === undefined && failure !== undefined) {
+    const reported = `Its restore container reports ${failure.reason}: ${sentence(failure.message)}`;
+    return { text: `${doing}, which has not helped so far. ${reported} Remove that cause` };
+  }
   if (obstacle === undefined) return { text: `${doing}, which takes long` };
   const advice = (deadlock === undefined ? undefined : restartAll(deadlock)) ?? obstacle.advice;
   const held = `${doing}, which the operator does not do because ${obstacle.message}`;

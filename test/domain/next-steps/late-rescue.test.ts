@@ -20,3 +20,8 @@ test.each([WAITING, HELD, { ...WAITING, lacksMember: true }])('every wait has a 
   expect(text.startsWith(stepOfLateRescue(late).text)).toBe(true);
   expect(text).toMatch(/Alternative, only if .* Its price: commits after 0\/1500 are left out/);
 });
+
+test('a restart that does not help quotes restore', () => {
+  const failure = { reason: 'DiskFull', message: '3 GiB are missing' };
+  expect(stepOfLateRescue({ ...WAITING, failure }).text).toContain('reports DiskFull: 3 GiB are missing. Remove');
+});

@@ -18,6 +18,7 @@ import {
 } from '../../../domain/rescue/rescue.ts';
 import { baselineAfter } from '../../../domain/rescue/rescued-baseline.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
+import { covers } from '../../../domain/start/restore-failure.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { stepOfLateRescue } from '../../../domain/next-steps/late-rescue.ts';
 import { createBranch, withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
@@ -246,10 +247,12 @@ function describeLate(observed: Observed, input: RescueInput, { step, rescue }: 
   const { safekeepers, repairOutlooks } = observed.cluster;
   const { pageserver } = input;
   const restarted = step.kind === 'Restart' ? step.id : undefined;
+  const { obstacles = [], failure } = restarted === undefined ? {} : repairOutlooks.of(restarted);
   const { text, action } = stepOfLateRescue({
     doing,
     lacksMember: step.kind === 'Wait' && step.id !== undefined && !safekeepers.has(step.id),
-    obstacle: restarted === undefined ? undefined : repairOutlooks.of(restarted).obstacles[0],
+    obstacle: obstacles[0],
+    failure: failure !== undefined && covers(failure, [observed.record.name.key]) ? failure : undefined,
     deadlock: restarted === undefined ? undefined : repairOutlooks.deadlockOf(restarted),
     branch:
       isOverlong(input, rescue) && pageserver.kind === 'Position'
