@@ -33,8 +33,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Monotonic time at which a restart began to wait for fresh reads. It stays fixed, so that the wait ends however long
-   * they take.
+   * Monotonic time at which a restart began to wait for fresh reads of the timelines. It stays fixed, so that the wait
+   * ends however long the reads take.
    */
   private readsSinceMs: number | undefined;
 
@@ -93,7 +93,7 @@ export class Applier {
 
   /**
    * Whether the safekeeper's timelines were read just now; if not, this requests the reads. Only a read shows that a
-   * compute has lost a safekeeper, and the last periodic one may be an hour old.
+   * compute has lost its connection to a safekeeper, and the last periodic read may be an hour old.
    */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;

@@ -46,7 +46,10 @@ export function ownInternal({
   return { refusedDryRun, provenPodDigest, places, newDisk };
 }
 
-/** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
+/**
+ * Protects the pods of one cluster. Everything that must survive a restart of the operator is stored in the status and
+ * on the pods.
+ */
 export class ClusterProtection {
   private readonly options: ClusterProtectionOptions;
   private readonly watches: Watches;
@@ -66,7 +69,8 @@ export class ClusterProtection {
   }
 
   /**
-   * `object` has the newest status, even if that is not written yet. `cluster` is undefined while it cannot be scanned.
+   * Runs one reconcile. `object` has the newest status, even if that is not written yet. `cluster` is undefined while
+   * the safekeepers cannot be scanned.
    */
   async reconcile(
     object: SafekeeperCluster,

@@ -139,8 +139,8 @@ export class Observer {
   }
 
   /**
-   * Call it after the budget was applied. A refusal repeats the dry run, because the policy may be newer than the last
-   * one.
+   * Notes the result of applying the budget. A refusal makes the dry run of the budget repeat, because the policy that
+   * refused may be newer than the last dry run.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -187,8 +187,8 @@ export class Observer {
   }
 
   /**
-   * The pods whose `restore` has responded at least once. It still counts as working when it is too busy for a later
-   * scan.
+   * The pods whose `restore` has responded at least once. Such a `restore` still counts as working if it is too busy to
+   * answer a later scan.
    */
   private followRestores(view: ClusterView, cluster: ScannedCluster | undefined): ReadonlySet<string> {
     const hasResponded = view.pods.filter(
@@ -202,11 +202,12 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
-    // Read the sites before a restart: the gate waits for those of all pods whose replacements are tried in dry runs.
+    // Read the pods' nodes and volumes (`Site`) before a restart. The gate waits for them, for every pod whose
+    // replacement is tried in a dry run.
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
-      // Read these again before a restart, because a watch may lag.
+      // Read the workloads and budgets again before a restart, because a watch may lag.
       this.recent.owners.forget();
       this.recent.budgets.forget();
     }
@@ -225,8 +226,8 @@ export class Observer {
   }
 
   /**
-   * Reads the sites. If they only serve a finding's advice, they are read often only while a person has to remove an
-   * obstacle.
+   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for a finding's advice. They are
+   * then read often only while a person has to remove an obstacle.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
@@ -246,7 +247,7 @@ export class Observer {
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
-    // Skip the check for a cluster that never had pods, because it cannot have labelled any.
+    // Skip the permission check for a cluster that never had pods, because the operator cannot have labelled any.
     if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
     const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
     return await attempt(round, 'check permissions', () =>
@@ -257,8 +258,8 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again when pods or the spec change. Against an older workload a new pod would look outdated,
-    // and a guard that is turned off would release outdated pods.
+    // Read the workloads again when pods or the spec change. Compared with a stale workload, a new pod would look
+    // outdated, and turning the guard off would release outdated pods.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

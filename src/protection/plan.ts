@@ -80,8 +80,8 @@ function guardedStates({ guard = 'Installed', rolloutStates }: Observed): Rollou
 }
 
 /**
- * Removes our budget if another one selects the pods, because Kubernetes evicts no pod that two budgets select. The
- * webhook then takes its role.
+ * Removes our PodDisruptionBudget if another one selects the pods, because Kubernetes evicts no pod that two budgets
+ * select. The webhook then guards evictions instead.
  */
 function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
   const { budgets } = observed;
@@ -101,8 +101,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // Restart no pod until the changed repair is stored. The next repair is planned only after that, and its pod may look
-  // dispensable now although only that repair may restart it.
+  // Restart no pod until the changed repair is stored in the status. Only then is the next repair planned. Until then
+  // its pod may look free for a rollout, although only that repair may restart it.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],

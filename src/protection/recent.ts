@@ -12,14 +12,14 @@ export class Recent<Value> {
     this.wakeUps = wakeUps;
   }
 
-  /** Call it after a write that has changed the result. */
+  /** Drops the cached result. Call it after a write that has changed that result. */
   forget(): void {
     this.last = undefined;
   }
 
   /**
-   * Calls again if the result is too old, or was for another `input`. For a short lifetime it requests a reconcile at
-   * its end.
+   * Returns the cached result, or repeats the call if the result is too old or was for another `input`. If the lifetime
+   * is short, it also requests a reconcile for when the result expires.
    */
   async get(input: unknown, lifetimeMs: number, call: () => Promise<Value>): Promise<Value> {
     const { clock, requestReconcile } = this.wakeUps;

@@ -43,11 +43,11 @@ export interface ProtectionOptions
 interface Entry {
   readonly uid: string | undefined;
   readonly protection: ClusterProtection;
-  /** Ends its watches and probes. */
+  /** Aborting it ends the cluster's watches and probes. */
   readonly closed: AbortController;
-  /** Monotonic. When its last reconcile began. */
+  /** Monotonic time at which the cluster's last reconcile began. */
   reconciledAtMs: number;
-  /** How long after that a change may start the next one. */
+  /** The least time between the start of that reconcile and one that a change triggers. */
   stepMs: number;
   /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
@@ -70,7 +70,7 @@ export class ProtectionReconciler {
     this.options = options;
   }
 
-  /** Takes a status of the cluster controller, and returns it with the parts that are decided here. */
+  /** Takes a status that the cluster controller has built, and returns it with protection's fields filled in. */
   readonly complete = (object: SafekeeperCluster, status: SafekeeperClusterStatus): SafekeeperClusterStatus => {
     const { outcome } = this.remember(object, status);
     const { conditions = [], protection, maintenance } = object.status ?? {};
@@ -125,14 +125,15 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // In a large cluster the reconciles must leave most of the time to the rescues themselves.
+    // Wait at least four times as long as this reconcile took. In a large cluster, protection must leave most of the
+    // CPU time to the rescues themselves.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;
     entry.outcome = { ...found, generation: object.metadata.generation };
     if (!semanticEqual(before, entry.outcome)) {
       enqueue.status(key);
-      // The next plan builds on this outcome.
+      // Reconcile again, because the next plan builds on this outcome.
       this.noteChange(key);
     }
     return { kind: 'RequeueAfter', delayMs: RESYNC_MS };
@@ -192,7 +193,10 @@ export class ProtectionReconciler {
   }
 }
 
-/** The status allows maintenance only once the budget does. */
+/**
+ * Makes `status.maintenance` refuse while the PodDisruptionBudget would refuse an eviction, even if the timelines allow
+ * it.
+ */
 function withHold(ofTimelines: Maintenance, hold: Hold | undefined): Maintenance {
   return ofTimelines.allowed && hold !== undefined ? { ...ofTimelines, ...hold, allowed: false } : ofTimelines;
 }
@@ -213,7 +217,7 @@ function detailsOf({ conditions, timelines, missing }: SafekeeperClusterStatus):
   return [conditions, timelines, missing];
 }
 
-/** Whether the parts of a status that are decided here differ. */
+/** Whether the fields that protection decides differ between two statuses. */
 export function hasProtectionChanged(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const partsOf = ({ protection, internal, conditions }: SafekeeperClusterStatus) => [
     protection,
@@ -223,7 +227,7 @@ export function hasProtectionChanged(before: SafekeeperClusterStatus, after: Saf
   return !semanticEqual(partsOf(before), partsOf(after));
 }
 
-/** Without the permission or the object there is nothing to clean up. */
+/** Ignores `Forbidden` and `NotFound`: without the permission or the object there is nothing to clean up. */
 function unlessNotInstalled(error: unknown): undefined {
   if (isApiError(error, 'Forbidden') || isApiError(error, 'NotFound')) return undefined;
   throw error;

@@ -53,7 +53,7 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
   const { uid = '', resourceVersion = '' } = pod.metadata;
   try {
     if (kind === 'Evict') await client.evict(PODS, pod.metadata, { preconditions: { uid } }, round.signal);
-    // The preconditions protect a pod that has changed since the decision.
+    // The preconditions keep the pod from being deleted if it has changed since the decision.
     else await client.delete(PODS, pod.metadata, { preconditions: { uid, resourceVersion } }, round.signal);
     return true;
   } catch (error) {
@@ -95,7 +95,7 @@ async function confirm(
   const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
   const now = { ...view, pods, owners, sites, status, nowMs };
   if (blockersOf(now, same, purpose).length > 0) return [];
-  // A new pod gets its seeds from the stored status.
+  // A rescue's restart waits until the pod's seeds are in the stored status, because the new pod gets them from there.
   const seedsOf = (identities: readonly Identity[] | undefined, each: Pod) =>
     identities?.find(({ id }) => id === idOf(now, each))?.acceptedLosses;
   const companions = companionsOf(now, wanted(), same).filter((each) => seedsOf(view.identities, each) !== undefined);

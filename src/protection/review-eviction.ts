@@ -11,8 +11,8 @@ export interface EvictionRequest {
 }
 
 /**
- * Answers an eviction as the operator's own budget would: why the pod has to stay, or undefined. If it may go, it takes
- * the turn.
+ * Answers an eviction as the operator's own PodDisruptionBudget would: why the pod has to stay, or undefined. If the
+ * pod may go, this also takes the lock that lets one pod stop at a time (turn.ts).
  */
 export async function reviewEviction(
   client: Pick<KubeClient, 'mergePatch'>,
@@ -21,7 +21,7 @@ export async function reviewEviction(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const pod = view.pods.find(({ metadata }) => metadata.name === name);
-  // Kubernetes lets such pods pass every budget.
+  // Allow these evictions, because Kubernetes ignores every budget for such pods too.
   if (pod === undefined || isTerminating(pod) || pod.status?.phase === 'Pending') return undefined;
   if (view.spec.source.kind !== 'pods' || !view.spec.source.disruptionBudget) return undefined;
   const [blocker] = blockersOf({ ...view, nowMs }, pod, 'Drain');

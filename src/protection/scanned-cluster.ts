@@ -20,18 +20,18 @@ export type Trouble = {
 export interface RepairOutlook {
   /** The pod's name. Undefined while the safekeeper has none, or if it is listed by URL. */
   readonly pod?: string;
-  /** What keeps the operator from restarting it until a person acts. */
+  /** What keeps the operator from restarting the pod until a person acts. */
   readonly obstacles: readonly LastingBlocker[];
   /** Why `repair` would refuse. */
   readonly refusals: readonly Blocker[];
-  /** Set if its next pod gets `restore` from a template that gives it no access to remote storage. */
+  /** Set if the safekeeper's next pod gets `restore` from a template that gives it no access to remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
-  /** Set if its data is on a volume, which outlasts a restart of its container. */
+  /** Set if the safekeeper's data is on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;
-  /** Set if it has a bad replica, and no commit can be lost while it is stopped for a moment. */
+  /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
-  /** What its `restore` container has last failed at. */
+  /** The last failure of the pod's `restore` container. */
   readonly failure?: RestoreFailure | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface ScannedCluster {
   /** Reuses the scan's list of pods while the cluster is healthy. No pod is removed without a fresh list. */
   readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];
-  /** These parts of the status as they would be written now. */
+  /** The fields `safekeepers` and `maintenance` of the status, as they would be written now. */
   readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;
   /**
    * Whether the safekeeper's timelines were all read since this monotonic time in ms. It requests reads of those that
@@ -56,12 +56,15 @@ export interface ScannedCluster {
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /** What a restart of the safekeeper would repair, whoever does it. */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
-  /** Whether that decision on `tenant/timeline` is known to be carried out now. */
+  /** Whether a person's decision on the timeline, given as `tenant/timeline`, is known to be under way now. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
-  /** `refusalOfAll` says why `repair --all` would refuse. */
+  /**
+   * Tells the timelines what will happen to their bad replicas. `refusalOfAll` says why `repair --all` would refuse.
+   */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
-   * The timelines for rosters; undefined before the first scan. Positions of `kept` stay while the WAL has only grown.
+   * The timelines for the rosters; undefined before the first scan. The positions in `kept` are reused as long as the
+   * WAL has only grown.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */

@@ -14,8 +14,8 @@ export interface WatchesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'watch'>;
   readonly stop: AbortSignal;
   /**
-   * The free watches, shared by all clusters. The limit leaves connections for the watches that the operator cannot
-   * work without.
+   * How many more watches all clusters together may open. The limit leaves connections for the watches that the
+   * operator cannot work without.
    */
   readonly watchSlots: { free: number };
 }
@@ -31,7 +31,10 @@ interface Watch {
 const WATCH_SECONDS = 1_800;
 const REFUSED_RETRY_MS = 60_000;
 
-/** Keeps reads valid until a watch reports a change. What cannot be watched, as under an older role, is polled. */
+/**
+ * Caches reads until a watch reports a change. Objects that cannot be watched, for example with the RBAC role of an
+ * earlier release, are polled.
+ */
 export class Watches {
   private readonly options: WatchesOptions;
   private readonly watches = new Map<string, Watch>();
@@ -42,7 +45,7 @@ export class Watches {
     this.options = options;
   }
 
-  /** The result of `call` must depend only on `input` and the watched objects. */
+  /** Returns the cached result of `call`, which must depend only on `input` and the watched objects. */
   async read<Value>(recent: Recent<Value>, of: readonly Watched[], input: unknown, call: () => Promise<Value>) {
     const revisions = of.map((each) => this.watchOf(each).revision);
     if (revisions.includes(undefined)) return await recent.get([input, revisions], RECHECK_MS, call);
@@ -100,7 +103,7 @@ export class Watches {
         if (kind !== 'Bookmark') announce(++this.revision);
       }
     } catch (error) {
-      // The error is not reported here: the reads will run into it too.
+      // The error is not reported here, because the reads that replace the watch will report it.
       if (error instanceof KubeApiError) retryAtMs = clock.monotonicMs() + REFUSED_RETRY_MS;
     }
     watchSlots.free++;

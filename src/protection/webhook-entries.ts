@@ -15,8 +15,8 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // Pods of replaced safekeepers must pass the webhook, because only it tells a `restore` from the template that the
-  // safekeeper must not run again.
+  // Pods of replaced safekeepers must not be created without the webhook, even if their template has `restore`. Only
+  // the webhook tells that `restore` that its safekeeper must not run again.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -30,7 +30,10 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   };
 }
 
-/** The pods whose eviction the operator's own budget would refuse now. They stay protected if the operator dies. */
+/**
+ * The pods whose eviction the operator's own budget would refuse now. The webhook's configuration names them, so that
+ * they cannot be evicted if the operator dies.
+ */
 function heldPods(evidence: Evidence): string[] {
   const budget = planBudget(evidence, true);
   if (typeof budget !== 'object' || budget.heldBy === undefined) return [];

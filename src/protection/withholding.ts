@@ -10,8 +10,8 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
-// Decides when new pods get no `restore`, because that container keeps them from starting. A pod without it is better
-// than none, unless the spec says `Fail`, or its disk may need a refill.
+// Decides when new pods get no `restore`, because that container keeps them from starting. A pod without `restore` is
+// better than no pod, unless the spec says `failurePolicy: Fail`, or its disk may need a refill.
 
 /** A safekeeper that the operator has evicted, and that `restore` keeps from coming back. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
@@ -42,7 +42,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   );
 }
 
-/** What the dry runs show, before any pod has failed. */
+/** Withholds `restore` if the dry runs show that it would keep a pod from starting, before any pod has failed. */
 function foresee(
   { rehearsals = [], pods }: Evidence,
   image: string,
@@ -50,8 +50,8 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Do not begin to withhold while all pods are away or starting. The proof that the image can be pulled went with the
-  // old pods, and their disks are then most likely to need the container.
+  // Do not begin to withhold `restore` while all pods are away or starting. Only the old pods proved that the image can
+  // be pulled, and this is when the disks are most likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -60,7 +60,8 @@ function foresee(
 }
 
 /**
- * The operator's last eviction, until its safekeeper is back. Only in that case is the disk known to have been intact.
+ * The operator's last eviction, until its safekeeper is back. Only after such an eviction is the disk known to have
+ * been intact.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -106,8 +107,8 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * How the `restore` container has failed to run. Undefined if it is working or has written a report: it lets an intact
- * disk start, so it has a reason to wait.
+ * How the `restore` container has failed to run. Undefined if it is working, or if it has written a report. A `restore`
+ * that got that far would let an intact disk start, so it has a good reason to hold the pod back.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

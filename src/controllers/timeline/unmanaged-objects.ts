@@ -19,8 +19,8 @@ export interface UnmanagedObjectsOptions extends Pick<ReporterOptions, 'clusterO
 }
 
 /**
- * How long objects wait for their cluster's first scan before their status says so. With 100,000 timelines the list
- * alone takes seconds.
+ * How long objects wait for their cluster's first scan before their status says that they are waiting. With 100,000
+ * timelines, listing them alone takes seconds.
  */
 const FIRST_SCAN_TIMEOUT_MS = 10_000;
 /** Time for the garbage collector to delete the objects of a deleted cluster. */
@@ -55,8 +55,9 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the first scan of its cluster will enqueue the object. After a start that saves one reconcile for each
-   * object. If the scan takes long, the objects are enqueued earlier, so that their statuses say what they wait for.
+   * Whether the first scan of its cluster will enqueue the object. Leaving it to the scan saves one reconcile for each
+   * object when the operator starts. If the scan takes long, the objects are enqueued earlier, so that their statuses
+   * say what they wait for.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
@@ -127,8 +128,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // Advise deleting them by hand: backup tools restore objects without their owners, so the garbage collector leaves
-    // them.
+    // Advise deleting the inventory's objects by hand: backup tools restore objects without their owners, so the
+    // garbage collector leaves them.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all objects that its inventory made'),
@@ -140,7 +141,7 @@ export class UnmanagedObjects {
       : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };
   }
 
-  /** The rest of `totalMs` since an object first waited for this cluster. */
+  /** How much of `totalMs` remains, counted from when an object first waited for this cluster. */
   private remainingMs(cluster: ObjectKey, totalMs: number): number {
     const nowMs = this.options.clock.monotonicMs();
     const sinceMs = this.awaited.get(cluster) ?? nowMs;

@@ -40,7 +40,7 @@ import { tailor } from './tailor.ts';
 import { CLOSE_GAP, GAP, mayMissRestore, WAIT_PRICE } from '../../api/failure-policy.ts';
 import { type Advice, describeAdvice } from '../../domain/advice.ts';
 
-/** The result for a SafekeeperCluster, or for safekeepers that have none. */
+/** The result of `check` for a SafekeeperCluster, or for safekeepers that have no SafekeeperCluster yet. */
 export interface Checked {
   readonly title: string;
   readonly findings: readonly StoredFinding[];
@@ -48,7 +48,7 @@ export interface Checked {
   readonly passed?: readonly string[];
   /** What is worth knowing, but does not keep a disk from healing. */
   readonly notes?: readonly string[];
-  /** What has to be applied. */
+  /** The manifests that a person has to apply. */
   readonly manifests: readonly object[];
   /** Set only for a cluster that exists. */
   readonly view?: ClusterView;
@@ -72,7 +72,8 @@ const LEASE_AGE_MAX_MS = 120_000;
 export async function checkNamespace(scope: CheckedNamespace): Promise<Checked[]> {
   const checked: Checked[] = [];
   for (const cluster of scope.clusters) checked.push(await checkCluster(scope, cluster));
-  // Propose no further cluster if one lists its safekeepers by URL, because those may be any of the pods.
+  // Propose no further cluster if an existing one lists its safekeepers by URL, because those URLs may belong to any of
+  // the pods.
   if (checked.some(({ view }) => view?.spec.source.kind !== 'pods')) return checked;
   const covered = new Set(checked.flatMap(({ view }) => view?.pods.map(({ metadata }) => metadata.name) ?? []));
   const names = new Set(scope.clusters.map(({ metadata }) => metadata.name));
@@ -112,7 +113,8 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // This also looks at the text, because the status of an earlier release has nothing else.
+  // Whether the manifests fix the finding. This also searches the text of the fix, because a status from an earlier
+  // release shows it in no other way.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
@@ -206,7 +208,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const operator = image === undefined ? undefined : { image, namespace: account.namespace, pullSecrets };
   const tailorings = await tailor(client, { ...evidence, operator }, signal);
   const protection = tailorings.reduce((all, { settings }) => ({ ...all, ...settings }), { ...usual?.protection });
-  // Findings that the printed spec resolves are not shown.
+  // Hide the findings that the proposed spec would resolve.
   const isMended = ({ reason }: Finding) =>
     reason === 'NoRestore' ||
     (reason === 'ForeignBudget' && installation.lacksWebhook !== true) ||

@@ -3,18 +3,21 @@ import { CONTAINER_REVISION } from '../../api/roster.ts';
 import { findRestore, restoreReport, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// An upgrade of the operator changes neither the pods, nor their templates, nor the permissions in their namespace.
-// This file recognizes what is left of earlier releases.
+// Recognizes what is left of earlier releases. An upgrade of the operator changes neither the safekeepers' pods, nor
+// their templates, nor the permissions in their namespace.
 
-/** These match messages, because the status may be from another release, whose findings differ in nothing else. */
+/**
+ * These patterns match the text of findings. The status may be from another release, in which only the text tells these
+ * findings apart.
+ */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
 const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /**
- * Whether the finding only asks for a proof that an upgrade alone cannot bring. `check` tolerates it, so that a script
- * which passed before the upgrade still does.
+ * Whether the finding only asks for a proof, such as a dry run, that upgrading the operator cannot provide by itself.
+ * `check` tolerates such a finding, so that a script which passed before the upgrade still passes.
  */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;

@@ -39,8 +39,8 @@ function ofOneInstance(label: Label): boolean {
 }
 
 /**
- * A selector for the pageservers that ignores some labels. With a single pageserver, labels of that instance look as if
- * all shared them, but a second pageserver would lack them.
+ * A selector for the pageservers that leaves out some labels. If there is only one pageserver, the labels that name
+ * this instance look as if all pageservers had them, but a second one would not.
  */
 function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
   const stripped = all.filter(runsPageserver).map((pod) => {
@@ -71,7 +71,10 @@ export function describeUnnamed(name: string, namespace: string, found: Pageserv
   return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }
 
-/** The note for a spec that selects one pod, as `check` of 0.1.1 wrote it; otherwise undefined. */
+/**
+ * The note for a spec whose selector matches only one pageserver pod, as `check` of release 0.1.1 proposed; otherwise
+ * undefined.
+ */
 export function describePinned({ name, namespace, spec }: ClusterView): string | undefined {
   const pinning = Object.entries(spec.pageservers?.pods?.selector.matchLabels ?? {}).filter(ofOnePod);
   if (pinning.length === 0) return undefined;

@@ -12,7 +12,9 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { ObjectMeta, ObjectName } from '../../kube/object.ts';
 import { listIfPossible } from '../api-calls.ts';
 
-/** The operator that manages a namespace. Where none is found, the one that deploy/ would install. */
+/**
+ * The operator that manages a namespace. If no operator is found, this describes the one that deploy/ would install.
+ */
 export interface Installation {
   readonly name: string;
   readonly account: Required<ObjectName>;
@@ -23,7 +25,7 @@ export interface Installation {
   readonly pullSecrets?: readonly string[];
   /** The labels of the operator's pods. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** Helm's annotations, if it belongs to a release. */
+  /** Helm's annotations, if the operator was installed by Helm. */
   readonly release?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -10,7 +10,7 @@ import { nodeOfVolume } from '../pods/nodes.ts';
 import { POLICIES } from '../proofs/asker.ts';
 import type { Installation } from './installation.ts';
 
-/** Longer than a reboot of most machines. */
+/** The delay that `check` proposes. It is longer than a reboot of most machines. */
 export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =

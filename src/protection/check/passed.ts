@@ -6,7 +6,7 @@ import { findRestore } from '../pods/layout.ts';
 
 /**
  * Lines that say what was checked and is in order. `findings` must include those that the spec accepts or would
- * resolve. The lack of a finding is no proof, so a line also requires that its check had the data.
+ * resolve. The lack of a finding is no proof, so a line is printed only if its check could read what it needs.
  */
 export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;

@@ -28,7 +28,10 @@ interface Source {
   readonly commandFor: (patch: readonly object[]) => string;
 }
 
-/** For each workload, the command that adds what the webhook would, or that brings an outdated container up to date. */
+/**
+ * For each workload, the command that adds `restore` to its template as the webhook would, or that updates an outdated
+ * `restore` container.
+ */
 export async function patchCommands(patching: Patching): Promise<string[]> {
   const { view, image } = patching;
   const commands = new Set<string>();
@@ -110,7 +113,7 @@ function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   return changes.length === 0 ? [] : [{ op: 'test', path: `${path}/name`, value: container.name }, ...changes];
 }
 
-/** Adds the ledger to the volume with the roster. */
+/** The patch that adds the ledger's ConfigMaps to the volume from which `restore` reads its roster. */
 function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
   const volume = mountsLedger({ ...pod, spec }) ? undefined : rosterVolume({ ...pod, spec });
   const { name, projected, downwardAPI } = volume ?? {};
@@ -124,8 +127,9 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
 }
 
 /**
- * The patch that updates the container's image. Its flags can stay, because released flags keep working. A container
- * with the user's own command may need the user's own image.
+ * The patch that updates the image of the `restore` container. Its flags can stay, because released flags keep working.
+ * A container with the user's own command is left alone unless it runs our image, because that command may need the
+ * user's image.
  */
 function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });

@@ -18,12 +18,15 @@ export interface Tailoring {
   readonly settings?: Partial<
     Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings' | 'replaceVolumesAfter'>
   >;
-  /** Why, for people. */
+  /** A note that explains the settings to the user. */
   readonly note?: string;
   readonly finding?: Finding;
 }
 
-/** Finds out, before any pod is restarted, what would keep the new pod from starting. It stores nothing. */
+/**
+ * Finds out, before any pod is restarted, what would keep a new pod with `restore` from starting, and which settings
+ * would help. It stores nothing.
+ */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
   return await Promise.all(
     [forPolicies, forRegistry, forNodes, forVolumes, forIds].map((step) => step(client, evidence, signal)),
@@ -89,7 +92,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // `guardRollouts` shows that admission policies are available, which replacing volumes needs too.
+  // Propose `replaceVolumesAfter` only together with `guardRollouts`. Both need admission policies, and `guardRollouts`
+  // is proposed only where those exist.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

@@ -57,8 +57,9 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
 }
 
 /**
- * Whether a restart should prove that `restore` reaches its peers, because no start has shown that, as with containers
- * of an earlier release. In a new cluster no start would try.
+ * Whether a pod should be restarted just to prove that `restore` reaches its peers. That is needed while no start has
+ * shown it, for example with containers of an earlier release. It is useless in a new cluster, where `restore` contacts
+ * no peer.
  */
 export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;

@@ -6,7 +6,7 @@ import type { Objection } from './blocker.ts';
 import type { RolloutStates } from './rollout-state.ts';
 import type { SuccessorView } from './successor-rules.ts';
 
-// Rules of the gate that apply only when all pods are restarted at once: no pod is left then that keeps running, or that
+// Rules of the gate (gate.ts) that apply only when all pods are restarted at once. No pod then keeps running, and none
 // shows first whether new pods work.
 
 /** Why the new pod might differ from this one, or not be created at all. */
@@ -33,8 +33,8 @@ export function whyNotSameAgain(
 }
 
 /**
- * A safekeeper that does not respond needs a kubelet that is known to work. If Kubernetes still calls its pod ready, the node may
- * have just died.
+ * Why the pod's node may be dead, so that the pod might not come back. If the safekeeper does not respond, its kubelet
+ * must be known to work. A pod that Kubernetes still calls ready is no proof: its node may have just died.
  */
 export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
   if (pod.spec.nodeName === undefined) return 'it has no node';
@@ -47,8 +47,9 @@ export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
 }
 
 /**
- * An OrderedReady StatefulSet creates the later pods only when this one is ready, so its `restore` must not wait for them. On a
- * disk with replicas it never does. On one without, it waits for its peers unless the roster names every timeline.
+ * Why this pod could keep the later pods from being created. An OrderedReady StatefulSet creates them only when this
+ * one is ready, so its `restore` must not wait for them. `restore` never waits on a disk with replicas. On an empty
+ * disk it waits for its peers, unless the roster names every timeline.
  */
 export function whyHoldsUpOthers(view: SuccessorView, pod: Pod): Objection | undefined {
   const workload = view.owners?.get(pod)?.workload;

@@ -29,7 +29,7 @@ export type BlockerReason =
   | 'SiteUnread';
 
 export interface Objection {
-  /** Completes a sentence after "because". */
+  /** The reason, worded so that it can follow "because". */
   readonly message: string;
   readonly advice: Advice;
 }
@@ -40,7 +40,7 @@ export interface LastingBlocker extends Objection {
   readonly isPassing: false;
 }
 
-/** A blocker that ends by itself, or with an incident that has its own advice. */
+/** A blocker that ends by itself, or that ends with an incident for which the status gives separate advice. */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;
   readonly advice?: undefined;

@@ -6,7 +6,7 @@ import { objectionToAny } from './may-go.ts';
 
 export interface BudgetPlan {
   readonly spec: { readonly minAvailable: number; readonly selector: PodSelector };
-  /** Why no pod may be evicted, if so. */
+  /** Why no pod may be evicted; undefined if one may. */
   readonly heldBy: string | undefined;
 }
 
@@ -45,8 +45,8 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 }
 
 /**
- * The number of pods, including those that are missing now. With a lower `minAvailable`, the budget would open when one
- * of them returns.
+ * The number of the cluster's pods, including those that are missing now. A closed budget uses it as `minAvailable`:
+ * with a lower value, it would allow an eviction as soon as a missing pod returns.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

@@ -40,7 +40,10 @@ export function budgetName(cluster: string): string {
   return cluster + NAME_SUFFIX;
 }
 
-/** Whether the cluster wants a budget that it cannot have, or cannot close. */
+/**
+ * Whether the cluster wants a PodDisruptionBudget, but another budget is in the way, or an admission policy refuses one
+ * that allows no eviction.
+ */
 export function isObstructed({ source }: ClusterSpec, budgets: Budgets | undefined): boolean {
   const isWanted = source.kind === 'pods' && source.disruptionBudget;
   return isWanted && budgets !== undefined && (budgets.foreign.length > 0 || budgets.refusal !== undefined);

@@ -15,8 +15,8 @@ export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | unde
 }
 
 /**
- * Leaves out restarts that would only meet the same failure again. Those of a rescue stay, because they plant a seed
- * instead of making a copy.
+ * Leaves out repairs whose `restore` would only fail in the same way again. A rescue's restarts are kept, because they
+ * create a seed instead of making a copy.
  */
 export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
   const isFutile = (id: number, names: readonly string[]) =>

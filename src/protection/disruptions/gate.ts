@@ -31,13 +31,18 @@ export type Purpose =
   | 'Rollout'
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
-  /** The operator restarts a pod together with that of a rescue's repair. None of its timelines can commit. */
+  /**
+   * The operator restarts a pod at the same time as one that a rescue restarts. None of the pod's timelines can commit.
+   */
   | 'JoinRescue'
   /** The command `repair --all`. */
   | 'RestartAll'
   /** The command `repair`, and all advice to restart a pod. */
   | 'Request'
-  /** The pod does not serve, and the new one will differ: it is updated, or has no `restore`. */
+  /**
+   * The operator deletes a pod that does not serve, because the new pod will differ: it is updated, or has no
+   * `restore`.
+   */
   | 'Revive'
   | 'NewVolume'
   /** Like `NewVolume`, for a person who accepts that the disk may have the last copy of commits. */
@@ -57,8 +62,8 @@ export interface GateView extends SuccessorView {
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
 
 /**
- * A rule applies to every purpose that is not in `except`. It must give advice, unless its objection ends by itself
- * (`isPassing`).
+ * A rule of the gate. It applies to every purpose that is not in `except`. It must give advice, unless its objection
+ * ends by itself (`isPassing`).
  */
 type Rule = { readonly except: readonly Purpose[] } & (
   | { readonly ask: Ask<Objection>; readonly isPassing?: false }
@@ -66,8 +71,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * Purposes for which the moment is chosen elsewhere. A new volume that the operator decides on has its limits in
- * new-disk-plan.ts.
+ * Purposes for which a person or other code chooses when the pod is removed. If the operator decides on a new volume,
+ * new-disk-plan.ts has the limits.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes for which the pod is meant to leave its node, or has nothing to lose there. */
@@ -75,8 +80,8 @@ const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes that do not need `restore` in the new pod. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * Purposes that a mere doubt does not block. It does block `Adopt`, because nothing is lost by skipping that, and `RestartAll`,
- * which leaves no safekeeper running.
+ * Purposes that go ahead even if it is merely unproven that the new pod will work. Such a doubt does block `Adopt`,
+ * because skipping that loses nothing, and `RestartAll`, which leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */
@@ -135,7 +140,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // Only for drains. For the other purposes, `Needed` asks whether this particular pod is needed.
+    // This rule applies only to drains. For the other purposes, the rule `Needed` asks whether this particular pod is
+    // needed.
     except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },

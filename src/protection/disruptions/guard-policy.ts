@@ -17,8 +17,8 @@ const BINDINGS: ResourceType = {
 };
 export const GUARD_BINDINGS = { type: BINDINGS, labelSelector: LABEL };
 /**
- * The users as which Kubernetes' controllers delete pods. The last one stands for all of them where they have no
- * service accounts of their own.
+ * The user names under which Kubernetes' controllers delete pods. The last name is used by all controllers if they have
+ * no service accounts of their own.
  */
 const CONTROLLERS = [
   'system:serviceaccount:kube-system:statefulset-controller',
@@ -67,9 +67,9 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 
 /**
  * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to
- * the operator's account, and to any other that holds the role. Those are recognized by a permission for an impossible
- * object name, which every deployer can grant. The API server's cost limit allows two such checks in an expression, and
- * refuses the pod at a third.
+ * the operator's account, and to any other account with the same role. Such accounts are recognized by a permission for
+ * an impossible object name, which anybody who deploys the operator can grant. The API server's cost limit allows two
+ * permission checks in an expression, and refuses the pod at a third.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";
@@ -87,7 +87,10 @@ export function dryRunPolicy(name: string, account: Required<ObjectName>): Manif
   );
 }
 
-/** Spells out the API server's defaults, as the chart does. Helm adopts a policy only if this part is exactly equal. */
+/**
+ * The constraints that match pods, with the API server's defaults spelled out as in the chart. Helm adopts an existing
+ * policy only if this part is exactly equal.
+ */
 function onPods(operation: string, objectSelector: object): object {
   const rule = { apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: [operation], scope: '*' };
   return { matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector, resourceRules: [rule] };

@@ -66,7 +66,7 @@ export function podEvent(
   return { at: formatTimestamp(nowMs), action, cause, pod: name, podUid: uid, safekeeper: idOf(view, pod) };
 }
 
-/** `added` is oldest first. */
+/** Adds events to the history, which has the newest first. `added` has the oldest first. */
 export function extend(history: readonly PodEvent[], added: readonly PodEvent[]): PodEvent[] | undefined {
   const all = [...added.toReversed(), ...history].slice(0, POD_EVENTS_MAX);
   return all.length === 0 ? undefined : all;

@@ -13,8 +13,8 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A verified pod keeps its label while its process runs; trouble
- * closes the budget instead.
+ * The labels and annotations that a pod should have. A verified pod keeps its label as long as its process runs. If a
+ * problem appears meanwhile, the budget blocks evictions instead.
  */
 export function marksFor(
   view: ClusterView,
@@ -39,7 +39,10 @@ export function marksFor(
   };
 }
 
-/** Patches the pod's labels and annotations. The UID in the patch protects a new pod of the same name. */
+/**
+ * Patches the pod's labels and annotations. The patch names the UID, so that it cannot change a new pod of the same
+ * name.
+ */
 export async function mark(
   client: Pick<KubeClient, 'mergePatch'>,
   pod: Pod,
@@ -59,7 +62,10 @@ export async function mark(
   }
 }
 
-/** Removes a cluster's labels from all pods but `kept`. The roster stays, because their `restore` container does. */
+/**
+ * Removes a cluster's labels from all pods but `kept`. The roster annotation stays, because the pods still have their
+ * `restore` container.
+ */
 export async function releasePods(
   client: Pick<KubeClient, 'list' | 'mergePatch'>,
   { namespace, name }: Required<ObjectName>,

@@ -16,10 +16,11 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
-// Rules of the gate and the budget: can the other safekeepers do without this one? What the timelines need is in
-// `status.maintenance`, which is valid only for the processes that it was read from. Unknown means no.
+// Rules for the gate and the PodDisruptionBudget: can the other safekeepers do without this one? `status.maintenance`
+// says what the timelines need, but is valid only for the safekeeper processes that it was read from. If the answer is
+// unknown, the pod stays.
 
-/** Why the pod has to stay, for people; undefined when it may go. */
+/** Why the pod has to stay, as a message; undefined if it may be removed. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
   const keepsDisk = !losesDisk && isPersistent(layoutOf(pod, view.identities));
   // A safekeeper that is down and keeps its disk may always be restarted, because no timeline loses anything by that.
@@ -30,8 +31,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   const lacksQuorum =
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum) return 'timelines have no majority, and its disk may have their last copy';
-  // Only a verified pod waits until the others are verified too. A bad safekeeper must not wait for another bad one on
-  // which none of its timelines depends.
+  // Only a verified pod waits until the others are verified too. A safekeeper with bad replicas must not wait for
+  // another such safekeeper, if none of its timelines depends on that one.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -60,10 +61,13 @@ export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefi
   return isUnread && status.timelines?.total === 0 && status.protection?.observedEmpty !== true;
 }
 
-/** The pods' part of `status.maintenance`. */
+/** The part of `status.maintenance` that depends on the pods. */
 export type Hold = Pick<Maintenance, 'message' | 'needed'>;
 
-/** What a drain would be told, for the status. Undefined while a pod may go, or where there are no pods. */
+/**
+ * Why a drain would be refused, for the status. Undefined while a pod may be evicted, or if safekeepers do not run in
+ * pods.
+ */
 export function holdOf(view: ClusterView): Hold | undefined {
   const why = view.spec.source.kind === 'pods' ? objectionToAny(view) : undefined;
   if (why === undefined) return undefined;
@@ -96,7 +100,7 @@ export function absentIds(view: ClusterView, id: number | undefined): number[] {
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  // A safekeeper that was declared gone counts while the operator is restarting it.
+  // A safekeeper that was declared gone still counts as needed while the operator is restarting it.
   const repair = view.status.protection?.repair;
   const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
   return [...new Set([...neededIds(view), ...restarted])].filter(
@@ -104,7 +108,7 @@ function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Po
   );
 }
 
-/** The pod of the repair in the status, until it is restarted. */
+/** The pod that the repair in the status is going to restart. Undefined once that pod is terminating. */
 export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
   const repair = status.protection?.repair;
   return isUnderWay(repair)

@@ -19,7 +19,7 @@ const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /** A safekeeper that was declared gone, has returned and was restarted counts as gone again after this time. */
 const GONE_AGAIN_MS = 2 * 60_000;
-/** The same while its `restore` container responds, which may be copying. */
+/** Like `GONE_AGAIN_MS`, but while the pod's `restore` container responds, because it may be copying. */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /** A rescue that replays remote WAL restarts one safekeeper this many times. */
@@ -45,7 +45,7 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
   const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
-    // Drop expired backoffs, and those that a step of the clock has put far into the future.
+    // Drop expired backoffs, and those that end far in the future because the clock was set back.
     .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
     .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({
@@ -64,7 +64,7 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // No backoff if other safekeepers were away, because the restart then had no witnesses to copy from.
+    // Store no backoff if other safekeepers were away, because `restore` then had no witnesses to copy from.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -137,7 +137,7 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // Wait for the end of the pause, which gives a compute time to reconnect.
+    // Judge the repair only when its backoff has ended, which gives a compute time to reconnect.
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
@@ -161,7 +161,7 @@ function isCrashing(pod: Pod): boolean {
   const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
   const { restartCount = 0, state, lastState } = container ?? {};
   const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
-  // Waiting for an image is no crash, and is how a person stops a safekeeper.
+  // A container that waits for its image is not crashing. That is how a person stops a safekeeper on purpose.
   const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
   return restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
 }

@@ -9,21 +9,25 @@ import { RESCUING } from './repair-plan.ts';
 const RECENT_MS = 10 * 60_000;
 
 /**
- * The other pods that are deleted together with `first`, the pod of a rescue's repair. Nothing is stored about them: a pod
- * that is left out, also by a crash of the operator, gets a repair of its own later.
+ * The other pods that are deleted together with `first`, the pod that a rescue restarts. Nothing is stored about them.
+ * If one is left out, for example because the operator crashes, it gets a repair of its own later.
  */
 export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod): Pod[] {
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
   const others = view.pods.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) && !isTerminating(pod));
   const group = [first, ...others];
-  // `restore` needs an answer from each of the others, and an OrderedReady StatefulSet would not create them yet.
+  // Restart no pods together in an OrderedReady StatefulSet. `restore` needs an answer from each of the other pods, and
+  // the StatefulSet would not create them yet.
   const holdsUpAnother = (pod: Pod) =>
     group.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, view.owners?.get(pod)?.workload));
   if (group.some(holdsUpAnother)) return [];
   return others.filter((pod) => !wasJustRestarted(view, pod) && blockersOf(view, pod, 'JoinRescue').length === 0);
 }
 
-/** Pods that have missed each other at their start would do so again. So the second attempt takes one at a time. */
+/**
+ * Whether a rescue has recently restarted this pod. The second attempt restarts one pod at a time, because pods that
+ * failed to reach each other at their start would fail again.
+ */
 function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
   return (view.status.protection?.history ?? []).some(
     ({ safekeeper, cause, at }) =>

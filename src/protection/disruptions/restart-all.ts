@@ -6,9 +6,9 @@ import { blockersOf, type GateView } from './gate.ts';
 
 /** What `repair --all` would do now. It is allowed if there is no blocker. */
 export interface RestartOfAll {
-  /** In the order of their deletion. */
+  /** The pods, in the order in which they are deleted. */
   readonly pods: readonly Pod[];
-  /** Those that need a person come first. Each message names its pod or safekeeper. */
+  /** Blockers that need a person come first. Each message names its pod or safekeeper. */
   readonly blockers: readonly Blocker[];
 }
 
@@ -32,7 +32,8 @@ export function planRestartOfAll(view: GateView): RestartOfAll {
       })),
     ),
   ];
-  // Bad replicas stop first, so that they are never the only voters, even if the command is interrupted.
+  // Pods with bad replicas are deleted first, so that those replicas are never the only voters, even if the command is
+  // interrupted.
   const badCount = (pod: Pod) => view.identities.find(({ id }) => id === idOf(view, pod))?.badReplicas?.length ?? 0;
   return {
     pods: pods.toSorted((a, b) => badCount(b) - badCount(a) || a.metadata.name.localeCompare(b.metadata.name)),
@@ -45,8 +46,8 @@ function ofCluster({ status, spec }: GateView, pods: readonly Pod[]): Blocker[] 
   if (findMissingPod(status.protection) !== undefined)
     return [passing('PodMissing', 'a safekeeper that was never seen has no pod')];
   if (status.maintenance === undefined) return [passing('Needed', 'the operator has not read the timelines')];
-  // If a safekeeper is away when it should give up a timeline, its replica is deleted later, and with it WAL in remote
-  // storage.
+  // Wait for migrations. If a safekeeper is away when it should give up a timeline, the storage controller deletes its
+  // replica later, and with it the timeline's WAL in remote storage.
   const mayMigrate =
     spec.storageController !== undefined &&
     status.replacements?.some(({ copied, timelines }) => copied < timelines) === true;

@@ -12,7 +12,7 @@ export interface Restart {
   readonly cause: string;
   readonly purpose: Purpose;
   readonly pod: Pod;
-  /** Why it has to wait, if so. */
+  /** Why the restart has to wait; undefined if it need not. */
   readonly heldBy?: string | undefined;
 }
 
@@ -21,7 +21,7 @@ export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };
 }
 
-/** From the highest ordinal down, as a StatefulSet does. */
+/** Sorts pods from the highest ordinal down, the order in which a StatefulSet restarts them. */
 export function inOrderOfRestart(pods: readonly Pod[]): Pod[] {
   return pods.toSorted((a, b) => b.metadata.name.localeCompare(a.metadata.name, 'en', { numeric: true }));
 }

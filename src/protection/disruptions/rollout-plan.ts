@@ -24,7 +24,7 @@ export interface RolloutView extends GateView {
   readonly budgets: Budgets | undefined;
 }
 
-/** The outdated pod whose turn it is, if any. */
+/** The outdated pod that is to be restarted next, if any. */
 export function planRollout(view: RolloutView): Restart | undefined {
   const { rolloutStates, owners } = view;
   const pods = podsInUse(view);
@@ -36,8 +36,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
   const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
     pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
-  // Delete a broken outdated pod first. The update may repair it, and its controller never gets to it while the
-  // deletion of other pods is refused.
+  // Delete a broken outdated pod first, because the update may repair it. Its controller never gets to that pod while
+  // the guard refuses the deletion of the others.
   const broken = outdated.find(
     (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
   );
@@ -66,8 +66,8 @@ export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | und
 }
 
 /**
- * Why no healthy pod may be replaced now. That needs all that a drain needs, and the pod of the previous step must be
- * healthy.
+ * Why no healthy pod may be replaced now. A rollout has to meet all conditions of a drain, and the pod of its previous
+ * step must be healthy.
  */
 export function whyNoTurn(view: RolloutView): string | undefined {
   const pods = podsInUse(view);

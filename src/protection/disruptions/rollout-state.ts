@@ -4,17 +4,18 @@ import type { Owners, Workload } from '../pods/workloads.ts';
 
 export type RolloutState =
   | 'Current'
-  /** Current, but not ready for `minReadySeconds` yet. */
+  /** The pod is up to date, but has not been ready for `minReadySeconds` yet. */
   | 'Unproven'
   | 'Outdated'
-  /** Outdated, but its workload leaves the restart to a person. */
+  /** The pod is outdated, but its workload leaves the restart to a person. */
   | 'OnDelete'
   /** The workload's controller has not processed the last change yet. */
   | 'Pending'
   /** The pod is being scaled away, or has no StatefulSet or Deployment. */
   | 'Released'
   /**
-   * Its Deployment starts a second pod beside it in a rollout, even with `maxSurge: 0` while the deletion is refused.
+   * In a rollout, the pod's Deployment starts a second pod beside it. That happens even with `maxSurge: 0`, while the
+   * guard refuses to delete the old pod.
    */
   | 'Surging'
   /** The guard cannot finish the rollout of its StatefulSet: a broken pod would come back in the old version. */
@@ -82,8 +83,8 @@ export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replica
 }
 
 /**
- * Whether the pod gets the guard's label. If the guard is turned off, outdated pods keep it, or their controllers would
- * delete them all at once.
+ * Whether the pod gets the rollout guard's label. If the guard is turned off, outdated pods keep the label, because
+ * their controllers would otherwise delete them all at once.
  */
 export function needsGuard(view: ClusterView, pod: Pod, state: RolloutState | undefined): boolean {
   if (state === undefined) return isLabelled(view, pod, 'guarded');

@@ -42,7 +42,10 @@ export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Object
       };
 }
 
-/** The new pod as the scheduler would see it, after admission has added tolerations, selectors and requests. */
+/**
+ * The pod that would replace this one, as the scheduler would see it: after admission has added tolerations, selectors
+ * and requests.
+ */
 function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
   const { admission } = rehearsalOf(view, pod) ?? {};
   if (admission?.kind === 'Admitted' && admission.pod !== undefined) return admission.pod;

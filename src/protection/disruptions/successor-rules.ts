@@ -17,14 +17,14 @@ export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
 export interface SuccessorView extends ClusterView {
   readonly owners?: Owners;
   readonly rehearsals?: readonly Rehearsal[] | undefined;
-  /** By the pod's UID. */
+  /** The nodes and volumes that each pod's replacement depends on, by the pod's UID. */
   readonly sites?: ReadonlyMap<string, Site> | undefined;
   readonly registration?: { readonly problem: string | undefined } | undefined;
   /** The findings that the spec does not accept. Set if they are newer than those in the status. */
   readonly findings?: readonly Doubt[];
 }
 
-/** Findings with which the next pod may not start, or not refill its disk. */
+/** Findings which mean that the next pod might not start, or might not refill its disk. */
 export const OF_SUCCESSORS = [
   'WebhookUnavailable',
   'PodRefused',
@@ -72,8 +72,8 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
 }
 
 /**
- * Waits for a dry run, whatever its result. So restarts go on without the permission for dry runs, as after an upgrade
- * of the image alone.
+ * Holds a restart back until a dry run of the new pod has ended, whatever its result. So restarts go on even without
+ * the permission for dry runs, which is missing if only the operator's image was upgraded.
  */
 export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

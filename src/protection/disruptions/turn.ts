@@ -37,9 +37,10 @@ export async function takeTurn(
 }
 
 /**
- * Takes the turn for pods that go together, and returns them as they are now; none if somebody else was faster. The turn names
- * the first of them: once that is terminating, the gate lets nobody else remove a pod. Everybody writes to the same pod, the
- * first by name, and only to the version that they have read.
+ * Takes the turn for pods that are deleted together, and returns them as they are now; none if somebody else was
+ * faster. The turn names the first of them: once that pod is terminating, the gate lets nobody else remove a pod. To
+ * make this a lock, everybody writes the annotation to the same pod, the first by name, and only if that pod is
+ * unchanged since it was read.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

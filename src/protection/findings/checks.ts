@@ -17,7 +17,10 @@ import { checkOrderedStart } from './ordered-start.ts';
 import { checkUnidentified } from './unidentified.ts';
 import type { Advice } from '../../domain/advice.ts';
 
-/** A warning begins at this many segments, which leaves time to act before safekeepers refuse a copy. */
+/**
+ * A warning begins when a timeline has this many WAL segments, which leaves time to act before safekeepers refuse to
+ * copy it.
+ */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
 
 /** Why a lost disk might not be healed. The operator and `check` both use this. */
@@ -40,7 +43,8 @@ export function runChecks(all: Evidence): Finding[] {
   const found = [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap(
     (check) => check(evidence),
   );
-  // This check includes terminating pods, because on a dead node a pod terminates for ever.
+  // Unlike the checks above, this one includes terminating pods, because a pod on a dead node stays terminating for
+  // ever.
   return [...found, ...checkUnidentified(all)];
 }
 
@@ -56,7 +60,10 @@ function checkPermission(evidence: Evidence): Finding[] {
   return [finding('PermissionMissing', message, APPLY_MANIFESTS)];
 }
 
-/** Reports a foreign budget, or the refusal of our own. Neither matters while the webhook answers evictions. */
+/**
+ * Reports somebody else's PodDisruptionBudget on our pods, or a policy that refuses ours. Neither matters while the
+ * webhook answers evictions.
+ */
 function checkBudgets(evidence: Evidence): Finding[] {
   const { budgets, spec, evictionWebhook } = evidence;
   if (!isObstructed(spec, budgets) || evictionWebhook?.kind === 'Answers') return [];
@@ -159,7 +166,8 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // Ignore a planned restart only if there was no finding before: it neither ends protection nor begins it.
+  // Ignore a safekeeper in a planned restart only if there was no finding before. So a restart makes a cluster neither
+  // lose nor gain `Protected`.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

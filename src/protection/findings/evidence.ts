@@ -12,11 +12,11 @@ export interface Registration {
   readonly problem: string | undefined;
 }
 
-/** What the findings are drawn from. An absent part was not needed, or could not be read. */
+/** The facts from which the findings are derived. An absent field was not needed, or could not be read. */
 export interface Evidence extends RolloutView {
   readonly surveys: ReadonlyMap<number, Survey>;
   readonly zones: Zones;
-  /** Addresses that respond with the same id, for people. */
+  /** Messages about addresses that respond with the same safekeeper id. */
   readonly conflicts: readonly string[];
   /** Whether an administrator has allowed the operator to change the pods. */
   readonly mayChange?: boolean | undefined;

@@ -17,7 +17,9 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { storeMessage } from '../../api/command.ts';
 
-/** Sorted so that causes come before their effects. docs/guides/protection.md explains each. */
+/**
+ * The reasons of findings, sorted so that causes come before their effects. docs/guides/protection.md explains each.
+ */
 export const FINDING_REASONS = [
   'NoPods',
   'EqualIds',
@@ -66,7 +68,7 @@ export function command({ name, namespace }: Named, action: Action): string {
   return `\`${commandOf(action, { namespace, cluster: name })}\``;
 }
 
-/** Advises the restart of one of the pods, if one may go. */
+/** Advises a restart of one of the pods, if one of them may be restarted. */
 export function restartOne(view: GateView, text: string, pods = view.pods): Advice {
   return adviseRestart(view, pods, text);
 }

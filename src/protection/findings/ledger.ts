@@ -9,7 +9,10 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 /** The first `CONTAINER_REVISION` that reads the ledger. */
 const READING_REVISION = 2;
 
-/** A roster has the baselines of a small cluster. In a larger one, only the ledger keeps old snapshots from voting. */
+/**
+ * Reports pods whose `restore` cannot use the ledger. In a small cluster that does not matter, because the roster has
+ * all baselines. In a larger one, only the ledger keeps a volume that went back in time from voting.
+ */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
   const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, a volume that went back in time could vote`;
@@ -28,7 +31,10 @@ export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   );
 }
 
-/** A next pod that has no container of its own gets today's from the webhook. */
+/**
+ * Whether the next pod's `restore` would not read the ledger. If the template has no `restore`, the webhook adds a
+ * current one, which does.
+ */
 function lacksLedger(pod: Pod, next: Pod): boolean {
   const report = findRestore(pod)?.image === findRestore(next)?.image ? restoreReport(pod) : undefined;
   const isTooOld = report !== undefined && (report.revision ?? 0) < READING_REVISION;

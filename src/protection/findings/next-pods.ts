@@ -30,7 +30,10 @@ export function checkNextPods(evidence: Evidence): Finding[] {
   ].flatMap((check) => check(evidence));
 }
 
-/** With membership generations an empty safekeeper harms nothing, and the operator refills it. */
+/**
+ * Whether the safekeepers need `restore`. With membership generations they do not: an empty safekeeper does no harm,
+ * and the operator restores its replicas.
+ */
 function needsRestore({ surveys }: Evidence): 'NoGenerations' | 'Unknown' | 'No' {
   const read = [...surveys.values()].flatMap(({ timelines }) =>
     timelines !== undefined && timelines.count > 0 ? timelines : [],

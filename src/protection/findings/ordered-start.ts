@@ -6,9 +6,10 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
- * Reports `restore` containers before 0.2.0 in an OrderedReady StatefulSet. They do not know `startsLater`, and would
- * wait for pods that come after them. The roster cannot call those peers spares instead: 0.1.0 would then start on an
- * empty disk without seals, and its report looks like that of 0.1.1.
+ * Reports `restore` containers from before 0.2.0 in an OrderedReady StatefulSet. They do not know the roster's
+ * `startsLater`, and would wait for pods that are created only after them. The roster cannot work around that by
+ * marking those peers as spares: release 0.1.0 would then start on an empty disk without seals, and its report cannot
+ * be told from that of 0.1.1.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

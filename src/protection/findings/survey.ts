@@ -6,7 +6,7 @@ import { walPageMagic } from '../../safekeeper/wal/wal-page.ts';
 /** What a running safekeeper reports that matters for restoring its replicas. */
 export interface Survey {
   readonly dataDirectory?: string | undefined;
-  /** It lacks the API that safekeepers got in July 2025. */
+  /** Whether the safekeeper lacks the API that Neon added in July 2025. */
   readonly isOld?: boolean;
   readonly timelines?: {
     readonly count: number;
@@ -16,11 +16,11 @@ export interface Survey {
     /** The first timeline that only `restore` can bring back, but whose Postgres version it cannot read. */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };
-  /** Why parts are missing. */
+  /** Why some of the fields above could not be read. */
   readonly problem?: string;
 }
 
-/** Reads no WAL, and never throws. */
+/** Asks a safekeeper for its settings and its timelines. It reads no WAL, and never throws. */
 export async function survey(client: SafekeeperClient, signal: AbortSignal): Promise<Survey> {
   let found: Survey = {};
   try {

@@ -8,7 +8,7 @@ import type { Advice } from '../../domain/advice.ts';
 
 /** A pod counts as down only after this time. Until then it may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
-/** This many commands fit into one finding. */
+/** The most pods that the finding names. More commands would not fit into it. */
 const PODS_SHOWN = 3;
 
 /**
@@ -24,8 +24,8 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
   const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
   if (down.length === 0 || status.conditions === undefined) return [];
-  // In a new cluster this matters only for a volume that is bound already, which may have timelines that nobody knows
-  // of.
+  // In a new cluster, report a pod only if its volume is already bound, because that volume may have timelines that
+  // nobody knows of.
   if (isNewCluster(evidence) && !down.some(isPinned)) return [];
   const shown = down.slice(0, PODS_SHOWN);
   const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);

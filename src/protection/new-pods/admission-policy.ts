@@ -25,7 +25,7 @@ export interface PolicyPlace {
 
 const GROUP = 'admissionregistration.k8s.io';
 const PLURAL = 'mutatingadmissionpolicies';
-/** Stable in Kubernetes 1.36. The others need a feature gate. */
+/** The API versions of mutating policies. `v1` exists since Kubernetes 1.36, and the others need a feature gate. */
 const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
 /** The policy's size limit, a third of etcd's. It is enough for about a hundred safekeepers in sets of three. */
 const POLICY_BYTES_MAX = 512 * 1024;
@@ -33,7 +33,7 @@ const POLICY_BYTES_MAX = 512 * 1024;
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
 const APPLY = { fieldManager: MANAGED_BY, force: true };
 
-/** Undefined if the API server has no such policies. */
+/** The API version of MutatingAdmissionPolicies; undefined if the API server has none. */
 export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal: AbortSignal) {
   for (const version of VERSIONS) {
     const text = await unlessMissing(client.text(`/apis/${GROUP}/${version}`, {}, signal));

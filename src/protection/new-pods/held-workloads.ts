@@ -19,8 +19,8 @@ type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatc
 export class HeldWorkloads {
   private readonly options: Options;
   /**
-   * Monotonic time until which workloads are woken. Undefined from an outage of the webhook until the first attempt
-   * after it.
+   * Monotonic time until which workloads are made to retry. Undefined from the start of a webhook outage until the
+   * first call of `wake` after it.
    */
   private untilMs: number | undefined;
   private nextMs = -Infinity;
@@ -33,7 +33,7 @@ export class HeldWorkloads {
     this.untilMs = undefined;
   }
 
-  /** Call it while the webhook is registered. */
+  /** Makes the workloads that lack pods retry. Call it only while the webhook is registered. */
   async wake(namespace: string, selector: PodSelector, signal: AbortSignal): Promise<void> {
     const { client, clock, requestReconcile } = this.options;
     const nowMs = clock.monotonicMs();

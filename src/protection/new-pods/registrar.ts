@@ -31,8 +31,8 @@ export interface RegistrarOptions extends WakeUps {
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
 /**
- * This check is rare, because only an upgrade of Kubernetes changes whether it has mutating policies, and in which
- * version.
+ * How often the operator checks whether Kubernetes has mutating policies, and in which version. Only an upgrade of
+ * Kubernetes changes that.
  */
 const POLICY_RECHECK_MS = 60 * 60_000;
 
@@ -57,8 +57,8 @@ export class Registrar {
   }
 
   /**
-   * The owner with which the cluster's budget is deleted. It is read again when the budget has changed, because
-   * deleting the owner removes the budget too.
+   * The object that owns the cluster's PodDisruptionBudget. It is read again when the budget has changed, because the
+   * budget may have gone with a deleted owner.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;

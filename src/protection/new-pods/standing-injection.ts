@@ -32,7 +32,8 @@ export function planStandingInjections(evidence: Evidence): StandingInjections {
   return new Map(
     wanted.flatMap(({ id }) => {
       const pod = pods.find((each) => idOf(evidence, each) === id);
-      // Keep the old expression if the workload could not be read, because its template may differ from the pod.
+      // Keep the old expression if the workload could not be read, because its template may differ from the running
+      // pod.
       const isUnread = pod !== undefined && hasTemplate(pod) && !evidence.owners.has(pod);
       const expression =
         pod === undefined || operator === undefined || isUnread
@@ -97,8 +98,8 @@ function isSuccessorOf(pod: Pod): string {
 }
 
 /**
- * The conditions that the new pod still has the same layout. The template may change while no operator runs, and
- * `restore` must not then refill another directory, or run as another user.
+ * CEL conditions that hold if the new pod still has the same layout. The template may change while no operator runs,
+ * and `restore` must not then refill the wrong directory, or run as the wrong user.
  */
 function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: Layout, restore: Container): string[] {
   const isOfDirectory = (value = '') =>
@@ -130,8 +131,8 @@ function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: 
 }
 
 /**
- * Makes the policy copy the values of the safekeeper's variables from the pod, instead of containing them. They may be
- * keys, and more people may read the policy than the pod.
+ * Makes the policy copy the values of the safekeeper's variables from the pod, instead of containing them. The values
+ * may be secret keys, and more people may read the policy than the pod.
  */
 function withoutSecrets(restore: Container, main: Container): object {
   const own = `object.spec.containers.filter(c, c.name == ${literal(main.name)})[0]`;

@@ -65,7 +65,7 @@ interface Turn {
 }
 
 const SURROUNDINGS_RECHECK_MS = 20_000;
-/** A decision is given up if its claim has not been deleted after this time. */
+/** A decision for a new volume is dropped if the old claim has not been deleted after this time. */
 const START_TIMEOUT_MS = 5 * 60_000;
 
 /**
@@ -76,12 +76,12 @@ export class DeadNodes {
   private readonly options: DeadNodesOptions;
   private readonly outages: Outages;
   private readonly keeper: PodKeeper;
-  /** By safekeeper, while an outage lasts. */
+  /** The cached surroundings of each safekeeper that has an outage, by its id. */
   private readonly surroundings = new Map<number, Recent<Surroundings>>();
   private readonly recent;
   /**
-   * Monotonic time of the decision. The other safekeepers' timelines must be read after it, before the claim is
-   * deleted.
+   * Monotonic time of the decision for a new volume. The other safekeepers' timelines must be read after this time,
+   * before the claim is deleted.
    */
   private decidedAtMs: number;
 
@@ -307,8 +307,8 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * The decision to store after this step. One that is over is kept, because its time limits the next one. One that was
- * withdrawn is dropped, because it has changed nothing.
+ * The decision for a new volume to store after this step. A finished decision is kept, because its time limits when the
+ * next one may follow. A withdrawn decision is dropped, because it has changed nothing.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

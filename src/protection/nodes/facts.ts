@@ -56,19 +56,19 @@ export interface Surroundings {
 
 /** All that the replacement of one safekeeper's volume is decided on. */
 export interface DiskFacts extends Surroundings {
-  /** The view's pods were read before the claim. */
+  /** The cluster's view. Its pods must have been read before `claim`. */
   readonly view: ClusterView;
   readonly id: number;
   readonly claim: Claim | undefined;
   readonly volume: PersistentVolume | undefined;
   readonly outage: Outage | undefined;
-  /** What has been decided and stored. */
+  /** The stored decision to give this safekeeper a new volume, if any. */
   readonly decided: NewDisk | undefined;
   /** Why the next pod would not be admitted with `restore`, as far as the caller can tell. */
   readonly successorProblem: string | undefined;
   /**
-   * The operator's limits. Absent for a person's command, which does not wait for the node, and may accept a majority
-   * on one node.
+   * The limits that apply when the operator decides. Absent for a person's command, which does not wait for the node,
+   * and may accept a majority on one node.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** A person gives the disk up, although timelines need it. */
@@ -92,7 +92,7 @@ export function claimNameOf({ identities }: ClusterView, pod: Pod | undefined): 
   return layout?.ok === true ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
 }
 
-/** The last decision for the safekeeper, however old. */
+/** The last decision to give this safekeeper a new volume, however old. */
 export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined {
   return [...ordersIn(view.orderedDisk), view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
 }
@@ -157,8 +157,8 @@ export async function readSurroundings(
 }
 
 /**
- * A sample that alternates between zones, and between nodes with and without a free volume. The first nodes by name are
- * often all of one zone or pool.
+ * A sample of the nodes that alternates between zones, and between nodes with and without a free volume. Taking the
+ * first nodes by name would often give only one zone or pool.
  */
 function sampleOf(nodes: readonly Node[], volumes: readonly PersistentVolume[]): Node[] {
   const free = volumes.filter(({ spec }) => spec?.claimRef?.uid === undefined);

@@ -9,8 +9,9 @@ import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import { claimNameOf, readDisk } from './facts.ts';
 
-// Kubernetes evicts the pods of a node that has been down for five minutes. An `OrderedReady` StatefulSet creates such a pod again
-// only when all earlier ones are ready, so a node that returns would not start its intact safekeeper while another is still down.
+// The taints by which Kubernetes evicts the pods of a node that has been down for five minutes. An `OrderedReady`
+// StatefulSet creates such a pod again only when all earlier ones are ready. So a node that returns would not start its
+// intact safekeeper while another node is still down.
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 
@@ -19,8 +20,8 @@ export interface PodKeeperOptions extends WakeUps {
 }
 
 /**
- * Lets pods tolerate a dead node for ever if an eviction could not move them anyway. It does so in advance, because the
- * operator may die with the node.
+ * Lets pods tolerate a dead node for ever if an eviction could not move them anyway. The tolerations are added in
+ * advance, because the operator may die with the node.
  */
 export class PodKeeper {
   private readonly client: PodKeeperOptions['client'];
@@ -47,7 +48,10 @@ export class PodKeeper {
       if (areLocal[index] === true || isBlocked(pod)) await this.tolerate(pod, signal);
   }
 
-  /** Kubernetes allows adding tolerations to an existing pod, and changing the times of those that it has. */
+  /**
+   * Makes the pod tolerate a dead node without a time limit. Kubernetes allows adding tolerations to an existing pod,
+   * and changing the times of those that it has.
+   */
   private async tolerate({ metadata, spec }: Pod, signal: AbortSignal): Promise<void> {
     const own = spec.tolerations ?? [];
     const tolerations = [

@@ -12,10 +12,10 @@ import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// "A node that is gone" in docs/internals/starts.md. Each step follows from the stored decision and the current
-// objects, so anybody can continue after a crash.
+// Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). Each step follows from the
+// stored decision and the current objects, so the operator or a command can continue after a crash.
 
-/** `reason` is set where callers treat the objection specially. */
+/** Why a safekeeper gets no new volume. `reason` is set where callers treat the objection specially. */
 interface Objection {
   readonly why: string;
   readonly reason?: 'NotSilent' | 'Indispensable' | 'MajorityOnOneNode' | 'MajorityInOneZone' | undefined;
@@ -42,15 +42,15 @@ export type DiskWrite =
   | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
 
 /**
- * The minimum time between two replacements by the operator, so that a fault which kills node after node does not cost
- * disk after disk.
+ * The minimum time between two volume replacements by the operator. Otherwise a fault that kills one node after another
+ * would make it give up one disk after another.
  */
 const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
-/** Nodes that go down within this time of each other have a common cause, which usually ends. */
+/** Nodes that go down within this time of each other are assumed to have a common cause, which is usually temporary. */
 const AT_ONCE_MS = 15 * 60_000;
 /**
- * The annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` would bring
- * them back.
+ * The annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` matches too,
+ * because it contains copies of them.
  */
 const BINDING_ANNOTATION =
   /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$|\/last-applied-configuration$/;
@@ -61,15 +61,15 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // If the safekeeper is back but its claim is already being deleted, it would lose its disk at any later restart.
-  // Better evict it now, when the budget allows it.
+  // If the safekeeper is back but its claim is already being deleted, go on. It would lose its disk at any later
+  // restart, so it is better to evict it now, when the budget allows that.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
-  // Delete an unsuitable pod that has no node yet. It does not hold the old claim, and would start on the new one as it
-  // is.
+  // Delete a pod that has no node yet and must not get the empty volume. Such a pod does not hold the old claim, and
+  // would otherwise start on the new one unchanged.
   const unfit = unfitPod(facts, decided);
   if (unfit !== undefined) return deletePod(facts, unfit);
   if (isIntact) return { kind: 'DeleteClaim', claim };
@@ -103,7 +103,10 @@ function decide(facts: DiskFacts): DiskStep {
   return { kind: 'Decide', disk: { ...disk, volume, acceptsLoss, decidedAt: formatTimestamp(nowMs) } };
 }
 
-/** When the operator's delay ends; NaN while the safekeeper is not silent. A node that is back gets the time to start the pod. */
+/**
+ * When the delay of `replaceVolumesAfter` ends; NaN while the safekeeper may still be running. If the node is back, it
+ * first gets time to start the pod.
+ */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
   // On a cordoned node the delay counts from the outage's start, because the kubelet has confirmed the end of the
@@ -142,8 +145,8 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 }
 
 /**
- * Waits while another safekeeper's new pod has no node. A new pod is kept off only the nodes that its peers have when
- * it is created.
+ * Waits while another safekeeper's new pod has no node. A new pod avoids only the nodes that its peers are on when it
+ * is created, so both could end up on the same node.
  */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
@@ -170,7 +173,7 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   );
 }
 
-/** Why the safekeeper's disk may have the last copy of something. Only a person overrules that. */
+/** Why the safekeeper's disk may have the last copy of some commits. Only a person can overrule that. */
 export function whyIndispensable(view: ClusterView, id: number): string | undefined {
   const [pod] = podsOf(view, id);
   return (pod === undefined ? whyTimelinesNeed(view, id) : objectionTo(view, pod, true)) ?? whyDiskStays(view, id);
@@ -210,7 +213,7 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
 
 /** The conditions of a decision that must still hold until the claim is deleted. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
-  // Skip the placement while the safekeeper has no pod.
+  // Skip the check for a fitting node while the safekeeper has no pod.
   const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
@@ -230,7 +233,7 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   return operator.heldBy ?? whyAwaitHome(facts, home);
 }
 
-/** Why the operator waits for the node with the disk, which may still be of use. */
+/** Why the operator waits for the node that has the disk, in case it can still be used. */
 function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
   if (holdsUpDrain(facts, home)) return undefined;
   if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
@@ -238,10 +241,10 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether this safekeeper holds up a node upgrade. One drained node may just be in maintenance, and take its pod back.
- * But an upgrade that has gone on to another safekeeper's node waits for this one, and after a timeout it may remove
- * that pod despite the budget. Maintenance may cordon two nodes too, but only an upgrade adds a new node, or leaves
- * that to an autoscaler.
+ * Whether this safekeeper holds up an upgrade of the nodes. A single drained node may just be in maintenance, and take
+ * its pod back. But an upgrade that has gone on to another safekeeper's node waits for this safekeeper, and after a
+ * timeout it may remove that other pod despite the budget. Maintenance may cordon two nodes too, so an upgrade is
+ * assumed only if there is a new node, or an autoscaler that can add one.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -278,7 +281,8 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;
   if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
-  // A command that has stopped halfway on this same claim does not count, so that the operator can finish it.
+  // A `repair --new-disk` that has stopped halfway on this same claim does not count toward the limit, so that the
+  // operator can finish it.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,

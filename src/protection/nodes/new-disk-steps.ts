@@ -31,13 +31,15 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // The preconditions protect a claim that was bound meanwhile, to a volume that is not retained.
+        // The preconditions keep the claim from being deleted if it was bound meanwhile, because that volume would not
+        // be retained.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }
       case 'DeletePod': {
         const { name, uid = '', resourceVersion = '' } = step.pod.metadata;
-        // The preconditions protect a pod that was scheduled meanwhile, or whose kubelet has reported again.
+        // The preconditions keep the pod from being deleted if it was scheduled meanwhile, or if its kubelet has
+        // reported again.
         const options = {
           preconditions: { uid, resourceVersion },
           ...(step.how === 'Force' ? { gracePeriodSeconds: 0 } : {}),

@@ -22,7 +22,7 @@ export interface OutagesOptions extends WakeUps {
 
 type NodeReading = ReturnType<typeof stateOf> | { readonly state: 'Unknown'; readonly sinceMs: number };
 
-/** The observation of one safekeeper that does not serve, at its last place. */
+/** What is observed about a safekeeper that does not serve, at the node and address where it last ran. */
 interface Watch {
   readonly place: Place;
   readonly node: Recent<NodeReading>;
@@ -38,8 +38,8 @@ const POD_STATUS_LAG_MS = 30_000;
 const UNKNOWN = { state: 'Unknown', sinceMs: Number.NaN } as const;
 
 /**
- * Remembers where each safekeeper last ran. While one does not serve, it reads that node, and probes for signs of the
- * old process.
+ * Remembers where each safekeeper last ran. While a safekeeper does not serve, this class reads its Node, and probes
+ * for signs that the old process still runs.
  */
 export class Outages {
   private readonly options: OutagesOptions;
@@ -165,7 +165,7 @@ function hasAddress(pod: Pod | undefined): pod is Pod & { readonly status: { rea
   return pod?.status?.podIP !== undefined;
 }
 
-/** The place uses the IP address, because DNS drops the name of a pod that is not ready. */
+/** Where the pod runs. The URL has its IP address, because DNS drops the name of a pod that is not ready. */
 function placeOf({ spec: { source }, namespace }: ClusterView, safekeeper: number, pod: Pod): Place {
   const url = source.kind === 'pods' ? urlOf(pod, namespace, { ...source.pods, host: undefined }) : undefined;
   return { safekeeper, podUid: pod.metadata.uid, node: pod.spec.nodeName, url };
@@ -206,8 +206,8 @@ function whileUp(
 }
 
 /**
- * Adds the result of the last probe. Without a clear one, as after a restart of the operator, the status's earlier
- * result stays.
+ * Adds the result of the last probe for signs of life. If there is no clear result, for example after a restart of the
+ * operator, the earlier result in the status stays.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

@@ -50,8 +50,8 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
 }
 
 /**
- * CEL that allows a change of one field only. It names just that field, so that it also covers the fields of later
- * Kubernetes versions.
+ * CEL that allows a change of one field only. It names just the allowed field, so that fields of later Kubernetes
+ * versions are protected too.
  */
 function unchanged(part: string, exception: string): string[] {
   const within = (one: string, other: string) =>

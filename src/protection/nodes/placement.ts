@@ -70,9 +70,9 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the claim may be deleted before a fitting node exists. An autoscaler adds no node for a pod whose claim ties
- * it to the old one. Without a sign of an autoscaler, a disk that may return is worth more. And a person who accepts a
- * shared node wants an existing one.
+ * Whether the claim may be deleted before a fitting node exists. That is needed with an autoscaler, which adds no node
+ * for a pod whose claim ties it to the old one. Without a sign of an autoscaler, it is better to keep a disk that may
+ * return. And a person who accepts `MajorityOnOneNode` wants an existing node to be used.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -92,8 +92,8 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Uses a spread constraint instead of node names where the effect is the same, because Karpenter ignores a pod that
- * names nodes. The constraint only sees safekeepers that have pods.
+ * Uses a topology spread constraint instead of node names where the effect is the same, because Karpenter ignores a pod
+ * that names nodes. The effect can differ because the constraint only counts safekeepers that have pods.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const { view, id, nodes } = facts;
@@ -135,8 +135,8 @@ function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | u
 }
 
 /**
- * The nodes and zones that other safekeepers occupy. The safekeeper's own node and zone are left out: nothing gets
- * worse there, and a pod that keeps the old claim has to run there.
+ * The nodes and zones that the new pod should avoid because other safekeepers occupy them. The safekeeper's own node
+ * and zone are never avoided: staying there makes nothing worse, and a pod that keeps the old claim has to run there.
  */
 function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;

@@ -18,7 +18,10 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // What a person should do about an outage. `repair --new-disk` is advised only where its own plan would not refuse.
 
-/** Parts that the operator may not read are undefined. Without `replaceVolumesAfter` that includes the surroundings. */
+/**
+ * What is known about one outage. Fields that the operator may not read are undefined. Without `replaceVolumesAfter` it
+ * may not read `surroundings`.
+ */
 export interface OutageFacts {
   readonly outage: Outage;
   readonly disk: Pick<DiskFacts, 'claim' | 'volume'> | undefined;
@@ -27,7 +30,7 @@ export interface OutageFacts {
 
 type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
-/** What all outages together allow. */
+/** What follows for one outage from all the others. */
 interface Others {
   readonly mayGiveUp: boolean;
   /** Safekeepers whose nodes may come back by themselves. */
@@ -38,8 +41,8 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds a remedy to each outage. Only one disk at a time is offered for giving up, because any that returns may end the
- * loss.
+ * Adds a remedy to each outage. People are advised to give up only one disk at a time, because any disk that returns
+ * may bring the missing commits back.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -76,7 +79,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Any disk that returns may end a loss.
+  // Wait for this safekeeper's node if it may be rebooting. If the disk is needed, wait for any rebooting node, because
+  // its disk may bring the missing commits back.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
     const heldBy = `the node of safekeeper ${awaited} may only be rebooting, and gets ${REBOOT_MS / 60_000} minutes for that`;
@@ -88,7 +92,7 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
     : { remedy: 'GiveUpDisk', heldBy: cut(need), isPlaceUnchecked };
 }
 
-/** Why the command would refuse, even with `--accept-loss`. */
+/** Why `repair --new-disk` would refuse, even with `--accept-loss`. */
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
@@ -104,7 +108,9 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
   return step.kind === 'Refuse' ? step.why : undefined;
 }
 
-/** Whether no disk can become dispensable unless a dead node returns. */
+/**
+ * Whether every absent safekeeper's disk stays needed until a dead node returns, so that waiting cannot end the outage.
+ */
 function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
@@ -152,7 +158,7 @@ function hasSeals(view: Evidence): boolean {
   );
 }
 
-/** Whether the safekeeper is silent, and not about to start. */
+/** Whether the safekeeper shows no sign of life, and is not about to start. */
 function isLasting(view: Evidence, outage: Outage): boolean {
   return (
     outage.silentSince !== undefined &&

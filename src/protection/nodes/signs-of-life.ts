@@ -5,7 +5,7 @@ import { isProbed } from '../../domain/recovery/horizon-probe.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
 
-/** `Unclear`: a peer could not be asked. */
+/** The result of looking for signs of life. `Unclear` means that a peer could not be asked. */
 export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: 'Alive'; readonly sign: string };
 
 /** How many timelines one probe reads. Successive probes cycle through all of them. */
@@ -45,7 +45,8 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // Ignore a horizon that `restore` had lowered as a probe, because it rises again without any acknowledgement.
+  // Ignore a `peer_horizon_lsn` that `restore` has lowered to test for a living compute. It rises again without any
+  // acknowledgement from this safekeeper.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,

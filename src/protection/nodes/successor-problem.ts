@@ -6,7 +6,7 @@ import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
-/** Why the new pod might not be refilled, as the command judges it: by the cluster's findings. */
+/** Why the new pod might not be refilled, as `repair --new-disk` judges it from the cluster's findings. */
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
@@ -15,8 +15,8 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
 }
 
 /**
- * Why the new pod might not be refilled, as the operator judges it: it needs a successful dry run. While the safekeeper
- * has no pod, that of any workload counts.
+ * Why the new pod might not be refilled, as the operator judges it: it requires a successful dry run. While the
+ * safekeeper has no pod, the dry run of any workload counts.
  */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;

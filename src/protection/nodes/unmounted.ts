@@ -1,7 +1,7 @@
 import { isReady, isTerminating, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 
-// A pod's status does not say that a mount has failed. It is inferred here, because the kubelet starts no container
-// before it has mounted all volumes.
+// Infers that a pod's volume cannot be mounted, which a pod's status does not say. The sign is that no container
+// starts, because the kubelet mounts all volumes first.
 
 /** A kubelet gives up its first attempt to mount after this time. */
 export const MOUNT_TIMEOUT_MS = 2 * 60_000;

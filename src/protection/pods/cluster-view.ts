@@ -23,7 +23,10 @@ export interface ClusterView {
   readonly orderedDisk?: OrderedDisk | undefined;
 }
 
-/** The id with which the pod has responded, or will. It is cached, because each roster needs it for all pods. */
+/**
+ * The id of the pod's safekeeper: the one that it has reported, or else the one that it is expected to report. The
+ * result is cached, because each roster needs it for all pods.
+ */
 export const idOf = remembered(
   (view: ClusterView, pod: Pod) => entryOf(view, pod)?.id ?? identify(pod, view.identities),
 );
@@ -55,7 +58,7 @@ export function neededIds(view: ClusterView): number[] {
     const isGone = isReplaced(view, id) || view.status.maintenance?.gone?.includes(id) === true;
     return !(isGone && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
-  // A successor that has never responded has no identity yet.
+  // Add the successors of `spec.replace`, because one that has never responded has no identity yet.
   const successors = [...view.spec.replace.values()].map(Number);
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
@@ -68,7 +71,7 @@ export function isServing(view: ClusterView, pod: Pod): boolean {
   );
 }
 
-/** Whether its safekeeper has all its replicas now, and each compute streams to it. */
+/** Whether the pod is *verified*: its safekeeper has all its replicas now, and each compute streams to it. */
 export function isVerified(view: ClusterView, pod: Pod): boolean {
   return isServing(view, pod) && entryOf(view, pod)?.verified === true;
 }
@@ -90,7 +93,10 @@ export function podAfter(view: ClusterView, id: number | undefined, uid: string 
   );
 }
 
-/** Whether nothing suggests that there ever was a timeline. A pod without `restore` may be older than the cluster object. */
+/**
+ * Whether nothing suggests that the cluster ever had a timeline. An unidentified pod without `restore` rules that out,
+ * because it may be older than the SafekeeperCluster.
+ */
 export function isNewCluster(view: ClusterView): boolean {
   const { status, identities, pods } = view;
   return (

@@ -12,12 +12,15 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, flagValue, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
-/** For the bad replicas and the decisions of all safekeepers: a third of what etcd stores of one object. */
+/**
+ * The most bytes that the bad replicas and the decisions of all safekeepers may take in the status: a third of etcd's
+ * limit for one object.
+ */
 const REPAIR_BYTES_MAX = 512 * 1024;
 
 /**
- * Updates the identities from the running safekeepers. One is forgotten only when it has no pod, and no timeline lacks
- * a replica.
+ * Updates the identities, which say which pod and claim each safekeeper has, from the running safekeepers. An identity
+ * is forgotten only when it has no pod, and no timeline lacks a replica.
  */
 export function learnIdentities(
   before: readonly Identity[],
@@ -57,8 +60,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Only a slot or claim that a running safekeeper has newly taken counts. Safekeepers that always shared one must
-    // stay ambiguous.
+    // An identity loses its slot or claim only to a running safekeeper that has newly taken it. If two safekeepers
+    // always shared one, it must go on identifying neither.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -73,7 +76,10 @@ export function learnIdentities(
   return withFittingDecisions(identities);
 }
 
-/** A status that is too large is refused whole. So the safekeepers share the room for decisions, and further restarts take the rest. */
+/**
+ * Cuts the lists of accepted losses, because the API server refuses a status that is too large. Each safekeeper gets an
+ * equal share of the room. The decisions that are left out are carried out by further restarts.
+ */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
   if (decidedCount === 0) return identities;
@@ -147,7 +153,10 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
   return hosts.find((host) => host !== undefined && host.length <= HOST_LENGTH_MAX && isOwn.test(host));
 }
 
-/** The id of a pod's safekeeper, by its command line, or by its claim and slot if these agree on one safekeeper. */
+/**
+ * The id of a pod's safekeeper: from its command line, or else from its claim and its slot (see `slotOf`), if these
+ * point to one safekeeper.
+ */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
   const declared = declaredId(pod);
   if (declared !== undefined) return declared;
@@ -160,7 +169,7 @@ export function identify(pod: Pod, identities: readonly Identity[]): number | un
   return fitting.length === 1 ? fitting[0]?.id : undefined;
 }
 
-/** What was learned about the pod's safekeeper; for a new one, what all others have in common. */
+/** What was learned about the pod's safekeeper. For a new safekeeper it is the value that all others share, if any. */
 export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
   const id = identify(pod, identities);
   const [common, other] = new Set(identities.map((each) => each[key]).filter((value) => value !== undefined));

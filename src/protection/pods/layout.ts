@@ -6,7 +6,7 @@ import { err, ok, type Result } from '../../base/result.ts';
 import { IMAGE_REASONS } from '../../kube/pod-trouble.ts';
 import type { Container, Pod, Volume, VolumeMount } from './pod.ts';
 
-// What a pod's spec says about its safekeeper. What a shell computes is unknown.
+// What a pod's spec says about its safekeeper. Values that a shell script computes are unknown.
 
 export interface Layout {
   readonly container: Container;
@@ -26,7 +26,7 @@ const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 /** Matches a shell comment. The group matches escapes and quoted strings, in which a `#` starts none. */
 const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
 
-// These are cached, because every rule asks again, and pod objects never change.
+// The following results are cached, because every rule asks for them again, and pod objects never change.
 const commands = remembered(({ command = [], args = [] }: Container) =>
   [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' '),
 );
@@ -96,7 +96,7 @@ function findDeclaredId(pod: Pod): number | undefined {
   return value !== undefined && /^\d{1,15}$/.test(value) ? Number(value) : undefined;
 }
 
-/** The innermost mount that has the path. */
+/** The innermost volume mount that contains the path. */
 export function mountOf({ volumeMounts = [] }: Container, path: string): VolumeMount | undefined {
   return volumeMounts
     .filter(({ mountPath }) => posix.join(path, '/').startsWith(posix.join(mountPath, '/')))
@@ -113,7 +113,10 @@ function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
   return variable !== undefined && variable.value?.includes('$(') !== true;
 }
 
-/** `reported` is the data directory that a running safekeeper has named. */
+/**
+ * Finds the safekeeper's container, data directory and volume. `reported` is the data directory that a running
+ * safekeeper has named.
+ */
 export function readLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
   return layouts(pod, reported);
 }

@@ -16,13 +16,18 @@ export const VOLUMES: ResourceType<PersistentVolume> = {
 export const HOSTNAME = 'kubernetes.io/hostname';
 export const ZONE = 'topology.kubernetes.io/zone';
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
-/** Kubernetes' own keys, and those of drivers such as topology.topolvm.io/node and openebs.io/nodename. */
+/**
+ * Matches the label keys that name a node: Kubernetes' own, and those of drivers such as topology.topolvm.io/node and
+ * openebs.io/nodename.
+ */
 const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
 
 /** `Cordoned` is a node that is still up: its kubelet reports. */
 export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
 
-/** `sinceMs` is wall time, and NaN where Kubernetes does not store it. */
+/**
+ * The node's state, and since when it has had it. `sinceMs` is wall time, and NaN where Kubernetes does not store it.
+ */
 export function stateOf(node: Node | undefined): { readonly state: NodeState; readonly sinceMs: number } {
   if (node === undefined) return { state: 'Deleted', sinceMs: Number.NaN };
   const taint = node.spec?.taints?.find(({ key }) => key === OUT_OF_SERVICE);

@@ -47,7 +47,7 @@ export function isPinned({ status }: Pod): boolean {
   );
 }
 
-/** The name that a pod shares with the one that replaces it: its own, or that of its Deployment. */
+/** The pod's *slot*, a name that it shares with the pod that replaces it: its own name, or that of its Deployment. */
 export function slotOf(pod: Pod): string {
   const workload = workloadOf(pod);
   return workload?.kind === 'Deployment' ? `deployment/${workload.name}` : `pod/${pod.metadata.name}`;
@@ -58,7 +58,7 @@ export function ordinalOf({ metadata }: Pod): number {
   return Number(metadata.name.split('-').at(-1));
 }
 
-/** `pod a` or `pods a, b and 7 more`. */
+/** Names pods in a message, as `pod a` or `pods a, b and 7 more`. */
 export function namePods(pods: readonly Pod[]): string {
   const shown = pods.slice(0, 5).map(({ metadata }) => metadata.name);
   const more = pods.length > shown.length ? ` and ${pods.length - shown.length} more` : '';

@@ -8,7 +8,10 @@ export const USE_WORKLOAD: Advice = {
   text: 'For restarts, let a StatefulSet or Deployment own the pod, with the same volume',
 };
 
-/** Why the operator never restarts this pod on its own: it has to come back, with its disk. */
+/**
+ * Why the operator never restarts this pod by itself. It restarts only pods that are sure to come back, with their
+ * disk.
+ */
 export function whyNotRestartable(view: ClusterView, pod: Pod): { message: string; advice: Advice } | undefined {
   if (!hasTemplate(pod)) return { message: 'it has no StatefulSet or Deployment', advice: USE_WORKLOAD };
   if (!isPersistent(layoutOf(pod, view.identities)))

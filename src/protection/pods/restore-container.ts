@@ -19,15 +19,18 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ledger's ConfigMaps. They are optional, because a small cluster has only the first, and no pod may wait for the
- * operator. They come first in the volume: of two sources with the same key the later one wins, and whoever can write a
- * ConfigMap must not be able to replace the roster.
+ * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the
+ * first, and no pod may wait for the operator. They come before the roster in the volume: of two sources with the same
+ * key the later one wins, and whoever can write a ConfigMap must not be able to replace the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
 export const NEON_USER = 1000;
 
-/** `image` is the operator's own, because the author of a SafekeeperCluster must choose neither image nor command. */
+/**
+ * Builds the `restore` container and its volume for a pod. `image` must be the operator's own, because the author of a
+ * SafekeeperCluster must not be able to choose the image or the command.
+ */
 export function injectionFor(view: ClusterView, pod: Pod, image: string): Result<Injection, LayoutProblem> {
   const layout = layoutOf(pod, view.identities);
   if (!layout.ok) return layout;
@@ -64,8 +67,8 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true },
       ...(storage?.mounts.filter(({ mountPath }) => mountPath !== mount.mountPath) ?? []),
     ],
-    // The safekeeper's own resources pass the same quotas and policies, and reserve nothing extra for an init
-    // container.
+    // Use the safekeeper's own resources. They pass the same quotas and policies, and an init container that asks for
+    // no more reserves nothing extra.
     resources: main.resources ?? {},
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
@@ -87,7 +90,10 @@ function flagsOf({ source, recovery, storageController }: ClusterSpec): string[]
   }).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag}=${value}`));
 }
 
-/** The sources are optional, because a missing Secret must not keep a pod with an intact disk from starting. */
+/**
+ * The volume sources with the credentials of `restore`. They are optional, because a missing Secret must not keep a pod
+ * with an intact disk from starting.
+ */
 function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) {
   const client = tls?.clientCertSecretRef;
   const references = [
@@ -121,7 +127,10 @@ function securityContextOf(
   return { ...own, runAsUser: reported ?? (capabilities?.drop === undefined ? 0 : NEON_USER) };
 }
 
-/** The container is appended, so that it runs after those that prepare the volume. */
+/**
+ * The items to append to the pod's lists. `restore` goes last, so that it runs after init containers that prepare the
+ * volume.
+ */
 function additionsOf({ container, volume, imagePullSecrets }: Injection) {
   const lists = { initContainers: [container], volumes: [volume], imagePullSecrets };
   return (Object.entries(lists) as Array<[keyof typeof lists, readonly object[]]>).filter(
@@ -138,7 +147,7 @@ export function injectionPatch(spec: Pod['spec'], injection: Injection, root = '
   );
 }
 
-/** The pod after that patch. */
+/** The pod as it is after {@link injectionPatch}. */
 export function withInjection(pod: Pod, injection: Injection): Pod {
   const lists = additionsOf(injection).map(([list, added]) => [list, [...(pod.spec[list] ?? []), ...added]] as const);
   return { ...pod, spec: { ...pod.spec, ...Object.fromEntries(lists) } };

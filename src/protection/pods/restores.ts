@@ -3,7 +3,10 @@ import type { QuarantineEntry, RestoreEntry } from '../../api/protection.ts';
 import { restoreReport, restoreState } from './layout.ts';
 import type { Pod } from './pod.ts';
 
-/** Adds what `restore` containers report in their pods' statuses. Entries of `before` keep their identity. */
+/**
+ * Adds what `restore` containers report in their pods' statuses. The entries of `before` stay the same objects, so that
+ * callers can tell which are new.
+ */
 export function updateRestores(before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
   const added = pods.flatMap((pod) => {
     const { name } = pod.metadata;

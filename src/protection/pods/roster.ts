@@ -13,7 +13,10 @@ const ANNOTATION_BYTES_MAX = 256 * 1024;
 /** Space for annotations that later webhooks, the network plugin and the operator add. */
 const RESERVED_BYTES = 16 * 1024;
 
-/** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */
+/**
+ * The pod's roster: what its `restore` container needs to know about the cluster. The webhook passes no `workload`,
+ * because it does not read it.
+ */
 // oxlint-disable-next-line complexity
 export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const { identities, status, spec, namespace } = view;

@@ -4,8 +4,8 @@ import type { AsJson } from '../../base/json.ts';
 import { type Node, stateOf } from './nodes.ts';
 import { type Container, hasEnded, type Pod } from './pod.ts';
 
-// The filters of Kubernetes' scheduler that a safekeeper's pod usually meets. Passing them is no promise: host ports, affinity
-// to other pods, preemption and other schedulers are left out.
+// Imitates the filters of Kubernetes' scheduler that usually matter for a safekeeper's pod. A pod that passes them may
+// still not be scheduled: host ports, affinity to other pods, preemption and other schedulers are left out.
 
 export type NodeSelector = AsJson<V1NodeSelector>;
 
@@ -86,8 +86,8 @@ function isRepelled(pod: Pod, node: Node, around: Neighbourhood): boolean {
 }
 
 /**
- * Whether a spread constraint forbids the node. A node that is down still counts as a domain, so it can keep the others
- * at their limit.
+ * Whether a topology spread constraint forbids the node. A node that is down still counts as a domain without pods, so
+ * the other nodes may already be at the allowed skew.
  */
 function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
   return (pod.spec.topologySpreadConstraints ?? []).some((constraint) => {

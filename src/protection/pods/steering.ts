@@ -10,13 +10,13 @@ import type { Pod } from './pod.ts';
 // preferred anti-affinity would not guarantee that.
 
 /**
- * A decision by `repair` expires after this time, because the command does not wait for the new pod. It lasts longer
- * while that pod has no node.
+ * A decision by `repair --new-disk` expires after this time, because the command does not wait for the new pod. It
+ * lasts longer while that pod has no node.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
- * Allows one pod on each node: with fewer nodes than `minDomains`, the skew counts from zero. An anti-affinity would
- * also restrict the other pods.
+ * A spread constraint that allows one pod on each node: with fewer nodes than `minDomains`, the skew counts from zero.
+ * An anti-affinity is not used, because it would also restrict the other pods.
  */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
@@ -59,8 +59,8 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
 }
 
 /**
- * The decisions by which the pod may get an empty volume. The nodes of peers whose pods were created since are avoided
- * too.
+ * The decisions for new disks that apply to this pod. Each also avoids the nodes of peers whose pods were created after
+ * the decision.
  */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {
@@ -97,8 +97,8 @@ function spreadsOverNodes(constraint: Pick<typeof ONE_A_NODE, 'topologyKey' | 'w
 }
 
 /**
- * Adds the avoided nodes and zones to the pod's affinity. Terms are alternatives, so each gets all requirements. A
- * requirement on a field takes only one value.
+ * Adds the avoided nodes and zones to the pod's node affinity. The affinity's terms are alternatives, so each term gets
+ * all requirements. Kubernetes allows only one value in a requirement on a field.
  */
 function steered(pod: Pod, disk: NewDisk): Pod {
   const [avoidNodes, avoidZones] = [disk.isSpread === true ? [] : disk.avoidNodes, disk.avoidZones];

@@ -11,9 +11,9 @@ export interface StorageAccess {
 }
 
 export interface PodStorageReader {
-  /** False while only the container of a new pod would have access. */
+  /** False while the running pod's `restore` lacks access to remote storage, and only a new pod would have it. */
   readonly hasAccess: boolean;
-  /** Why its last start could not read the storage. */
+  /** Why `restore` could not read remote storage at the pod's last start. */
   readonly failure: RestoreFailure | undefined;
 }
 
@@ -28,7 +28,10 @@ const OWN_CREDENTIALS = /\bAWS_\w*(ACCESS_KEY|PROFILE|ENDPOINT|ROLE|_FILE)\w*=/;
 const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
 
-/** Undefined unless the spec shows a bucket of S3, or a directory on a volume. */
+/**
+ * What `restore` needs to read the safekeeper's remote storage. Undefined unless the spec shows an S3 bucket, or a
+ * directory on a volume.
+ */
 export function storageAccessOf(safekeeper: Container): StorageAccess | undefined {
   const table = tableOf(safekeeper);
   if (table === undefined) return undefined;
@@ -55,7 +58,10 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
   };
 }
 
-/** Undefined unless the pod's `restore` container has that access, or the one that is injected today would. */
+/**
+ * Whether the pod's `restore` can read remote storage. Undefined unless it has that access, or a `restore` that is
+ * injected today would have it.
+ */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
   const hasAccess = hasStorageAccess(pod);
@@ -66,18 +72,21 @@ export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   return { hasAccess, failure: failure?.reason === REMOTE_WAL_UNREADABLE ? failure : undefined };
 }
 
-/** Whether the pod's `restore` container is told the storage that its safekeeper uses. A template may have kept an earlier one. */
+/**
+ * Whether the pod's `restore` container is configured with the remote storage that its safekeeper uses. A pod template
+ * may still have an earlier setting.
+ */
 export function hasStorageAccess(pod: Pod): boolean {
   const tableIn = (env: readonly Variable[] = []) => env.findLast(({ name }) => name === STORAGE_VARIABLE);
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the spec shows no table, a person has set the variable, and it counts. But of several tables, release 0.2.0 took
-  // the first, which may be wrong.
+  // If the spec does not show the value of `--remote-storage`, a person has set the variable, and it is trusted. The
+  // exception is a script with several values: release 0.2.0 took the first, which may be wrong.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
-/** The fields of a `restore` container with this access in place of an earlier one. */
+/** The fields of a `restore` container, with `access` in place of its earlier access to remote storage. */
 export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }: Container, access: StorageAccess) {
   const isOwn = (name = '') => name !== STORAGE_VARIABLE && !name.startsWith(INHERITED_PREFIX);
   const isFree = ({ mountPath }: VolumeMount) => volumeMounts.every((each) => each.mountPath !== mountPath);
@@ -96,7 +105,7 @@ function tableOf(container: Container): string | undefined {
   return tables.length === 1 ? tables[0] : undefined;
 }
 
-/** The different values of the flag. Undefined stands for those that the spec does not show. */
+/** The different values of `--remote-storage`. An undefined entry stands for values that the spec does not show. */
 function tablesOf(container: Container): Array<string | undefined> {
   const words = [...(container.command ?? []), ...(container.args ?? [])];
   const written = words.flatMap((word, at) => {
@@ -128,11 +137,14 @@ function tableInScript(container: Container, fromFlag: string): string | undefin
       const name = braced ?? bare ?? '';
       return quote === "'" || mayAssign(container, name) ? reference : `$(${name})`;
     });
-  // What a shell computes, or joins from differently quoted parts, is unknown.
+  // The value is unknown if the shell computes it, or joins it from differently quoted parts.
   return table === undefined || /[$`]|"'|'"/.test(table.replaceAll(REFERENCE, '')) ? undefined : table;
 }
 
-/** The AWS variables, and all that they or the table refer to. A variable can only refer to earlier ones. */
+/**
+ * The AWS variables, and all variables that they or the value of `--remote-storage` refer to. A variable can only refer
+ * to earlier ones.
+ */
 function variablesFor({ env = [] }: Container, table: string): Variable[] {
   const referredBy = (text: string) => [...text.matchAll(REFERENCE)].map(([, name]) => name);
   const needed = new Set(referredBy(table));
@@ -158,7 +170,8 @@ function withPrefix(text: string): string {
 }
 
 /**
- * Makes a reference optional. A missing Secret is the safekeeper's problem, and must not look like one of `restore`.
+ * Makes a reference optional. A missing Secret is the safekeeper's problem, and must not look like a problem of
+ * `restore`.
  */
 function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<keyof Source>): Source {
   const given = keys.filter((key) => source[key] !== undefined);

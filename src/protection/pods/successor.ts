@@ -3,7 +3,7 @@ import type { Pod } from './pod.ts';
 import { withoutInjection } from './restore-container.ts';
 import type { Workload } from './workloads.ts';
 
-/** What StatefulSets and ReplicaSets add to their templates. */
+/** Matches the labels that StatefulSets and ReplicaSets add to the pods that they create. */
 const CONTROLLER_LABEL =
   /^(statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index|controller-revision-hash|pod-template-hash)$/;
 const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));

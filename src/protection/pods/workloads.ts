@@ -5,7 +5,10 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
 import { hasTemplate, isReady, ordinalOf, type Pod, workloadOf } from './pod.ts';
 
-/** A StatefulSet, a Deployment or a ReplicaSet. Each has only its own fields. */
+/**
+ * A StatefulSet, a Deployment or a ReplicaSet. The type has the fields of all three, and an object only those of its
+ * kind.
+ */
 export type Workload = KubeObject & {
   readonly spec: Partial<AsJson<V1StatefulSetSpec & V1DeploymentSpec>> & { readonly template: Pick<Pod, 'spec'> };
   readonly status?: AsJson<V1StatefulSetStatus>;
@@ -18,7 +21,7 @@ export function workloadType(kind: string): ResourceType<Workload> {
   return { group: 'apps', version: 'v1', plural: `${kind.toLowerCase()}s`, kind, namespaced: true };
 }
 
-/** Whether the pod's StatefulSet creates a pod for that slot only when this one is ready. */
+/** Whether the pod's StatefulSet creates the pod for `slot` (see `slotOf`) only when this pod is ready. */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
   const [, set, ordinal] = /^pod\/(.+)-(\d+)$/.exec(slot ?? '') ?? [];
@@ -53,7 +56,7 @@ export function selectOwners(namespace: string, pods: readonly Pod[]) {
   });
 }
 
-/** Reads each workload once. */
+/** Reads the workload of each pod. A workload with several pods is read only once. */
 export async function readOwners(
   client: Pick<KubeClient, 'get'>,
   namespace: string,

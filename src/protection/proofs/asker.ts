@@ -3,7 +3,8 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { getIfPossible } from '../api-calls.ts';
 import type { Admission } from './dry-run.ts';
 
-// A dry run is sent by the operator, but a real pod by its controller. An admission policy may treat them differently.
+// Allows for who sends a pod: the operator sends a dry run, but a controller sends the real pod. An admission policy
+// may treat the two differently.
 
 export const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
   group: 'admissionregistration.k8s.io',
@@ -21,7 +22,10 @@ export interface AskerOptions {
   readonly lacksPolicies: () => Promise<boolean>;
 }
 
-/** Turns a refusal that may be meant for the operator alone into `NotAllowed`. */
+/**
+ * Turns a refused dry run into `NotAllowed` if the refusal may apply only to the operator, and not to the pod's
+ * controller.
+ */
 export async function discountAsker(
   { client, lacksPolicies }: AskerOptions,
   admission: Admission,

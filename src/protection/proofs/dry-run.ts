@@ -14,8 +14,8 @@ export type Admission =
   /** The webhook was not called, or did not respond. `byPolicy`: the admission policy has added the container. */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /**
-   * `RestoreRefused`: the pod is admitted only without the container. `NotAllowed`: the refusal may depend on who
-   * creates it.
+   * `RestoreRefused`: the pod is admitted only without `restore`. `NotAllowed`: the refusal may depend on who creates
+   * the pod.
    */
   | {
       readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';
@@ -35,8 +35,8 @@ export function dryRunName(pod: string): string {
 }
 
 /**
- * Sends the pod through all admission policies and webhooks, and stores nothing. For quotas it counts as replacing any
- * one of `replaced`. Throws only the signal's reason.
+ * Sends the pod through all admission policies and webhooks, and stores nothing. A full quota does not count as a
+ * refusal if the pod would fit in place of any one of `replaced`. Throws only the signal's reason.
  */
 export async function dryRun(
   client: Client,

@@ -18,7 +18,10 @@ export interface EvictionProbeOptions extends WakeUps {
 
 const INTERVAL_MS = 15_000;
 const RETRY_MS = 2_000;
-/** A new entry of the webhook takes a moment to reach the API servers. */
+/**
+ * The webhook counts as unavailable only after this many failed dry runs, because a new entry takes a moment to reach
+ * the API servers.
+ */
 const FAILURES_MIN = 2;
 
 /** Sends dry runs of an eviction in the background, so that a webhook that hangs delays nothing. */

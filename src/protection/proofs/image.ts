@@ -42,7 +42,7 @@ export async function findMissingPullSecret(
   return needed[0];
 }
 
-/** A Secret that may not be read is assumed to exist. */
+/** Reads a Secret. One that the operator may not read is assumed to exist. */
 async function readSecret(client: Client, namespace: string, name: string, signal: AbortSignal) {
   try {
     return await client.get(SECRETS, { namespace, name }, signal);

@@ -66,7 +66,10 @@ export function blockingPolicies(
   return isAllowed ? [] : isolating;
 }
 
-/** What may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, only what certainly does. */
+/**
+ * The NetworkPolicies that may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, only those that
+ * certainly do.
+ */
 export function blockingPeers(
   policies: readonly NetworkPolicy[],
   namespace: string,
@@ -84,7 +87,7 @@ export function blockingPeers(
   return [...new Set(blocking)];
 }
 
-/** What may keep the operator from reaching the pods. */
+/** The NetworkPolicies that may keep the operator from reaching the pods. */
 export function blockingOperator(
   policies: readonly NetworkPolicy[],
   operator: Party,
@@ -102,8 +105,9 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * A NetworkPolicy that adds what the operator and `restore` need to what `blocking` allows. It selects only pods that
- * `blocking` selects, and is deleted with it, because by itself it would shut the computes out.
+ * A NetworkPolicy that allows the connections of the operator and `restore`, in addition to what `blocking` allows. It
+ * selects only pods that `blocking` selects, and is deleted with `blocking`, because by itself it would shut the
+ * computes out.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

@@ -7,7 +7,7 @@ import { amountOf, usageOf } from '../pods/scheduling.ts';
 
 type Quota = BuiltIn<V1ResourceQuota>;
 type Amounts = Readonly<Record<string, string>>;
-/** The client library's type has `_default` for `default`. */
+/** This type is written by hand, because the client library's type names the field `default` as `_default`. */
 type LimitRange = Omit<BuiltIn<V1LimitRange>, 'spec'> & {
   readonly spec?: { readonly limits: ReadonlyArray<{ readonly default?: Amounts; readonly defaultRequest?: Amounts }> };
 };
@@ -47,8 +47,8 @@ function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
 }
 
 /**
- * Whether the pod is in the quota's scopes. No safekeeper is assumed to be in those for deadlines, claims or affinity
- * to other namespaces.
+ * Whether the pod is within the quota's scopes. Safekeepers are assumed to be outside the scopes for deadlines, claims
+ * and affinity to other namespaces.
  */
 function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));
@@ -81,10 +81,7 @@ function isWithin(total: number, limit: number): boolean {
   return Math.round(1_000 * (total - limit)) <= 0;
 }
 
-/**
- * Whether the quota that has refused `next` in addition to `pod` would admit it instead of `pod`. False for any other
- * refusal.
- */
+/** Whether the quota that has refused `next` would admit it once `pod` is gone. False for any other refusal. */
 export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   const [, ...lists] = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   const [requested, used, limited] = lists.map(parseAmounts);
@@ -98,7 +95,7 @@ export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   });
 }
 
-/** `pods=1,requests.memory=1Gi` */
+/** Parses a list such as `pods=1,requests.memory=1Gi`. */
 function parseAmounts(list: string): Map<string, number> {
   const entries = list.split(',').map((each) => each.split('='));
   return new Map(entries.map(([resource = '', quantity = '']) => [resource, amountOf(quantity)]));

@@ -3,8 +3,8 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// The proof that `restore` reaches its peers is kept in the status. After a power cut all pods start at once and find
-// no peer, which disproves nothing.
+// Keeps the proof that `restore` reaches its peers in the status, so that it outlasts the pods. After a power cut all
+// pods start at once and find no peer, which does not disprove it.
 
 type View = Pick<ClusterView, 'pods' | 'status'>;
 
@@ -14,13 +14,16 @@ export function hasReachedPeers(view: View): boolean {
   return view.pods.some((pod) => digestOf(pod) === proven);
 }
 
-/** What the status keeps of that proof. */
+/** The digest of a pod whose `restore` has reached a peer. The status stores it as the proof. */
 export function digestOfProvenPod({ pods, status }: View): string | undefined {
   const pod = pods.find((each) => (restoreReport(each)?.proof?.reached ?? 0) > 0);
   return pod === undefined ? status.internal?.provenPodDigest : digestOf(pod);
 }
 
-/** Identifies a pod by its containers, so that another one, such as that of a service mesh, needs a new proof. */
+/**
+ * Identifies a pod by the names and images of its containers. So an added container, such as that of a service mesh,
+ * needs a new proof.
+ */
 function digestOf({ spec }: Pod): string {
   const containers = [...(spec.initContainers ?? []), ...spec.containers].map(({ name, image }) => [name, image]);
   return createHash('sha256').update(JSON.stringify(containers)).digest('hex').slice(0, 16);

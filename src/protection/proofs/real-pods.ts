@@ -6,7 +6,7 @@ import { findRestore } from '../pods/layout.ts';
 import { NO_POLICIES } from './asker.ts';
 import type { Rehearsal } from './rehearsals.ts';
 
-/** The current refusal of the dry runs, and since when it lasts. */
+/** The message with which dry runs are refused now, and since when. */
 export function followRefusal(
   before: RefusedDryRun | undefined,
   rehearsals: readonly Rehearsal[] | undefined,
@@ -22,7 +22,7 @@ export function followRefusal(
 }
 
 /**
- * Ignores a refused dry run if a real pod was admitted after the refusal began, because it then does not apply to real
+ * Ignores a refused dry run if a real pod was admitted after the refusal began. The refusal then does not apply to real
  * pods.
  */
 export function overruleByRealPods(

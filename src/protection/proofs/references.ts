@@ -22,8 +22,8 @@ export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod:
 }
 
 /**
- * The first ConfigMap, Secret or key that the kubelet needs to start the pod, and would not find. A running pod does not notice
- * that one is gone.
+ * The first ConfigMap, Secret or key that the kubelet needs to start the pod, and would not find. A running pod is not
+ * affected when one is deleted, so only the next start would fail.
  */
 export async function readReferences(
   client: Pick<KubeClient, 'get'>,

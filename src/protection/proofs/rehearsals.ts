@@ -17,15 +17,15 @@ import { readReferences } from './references.ts';
 
 /** A dry run of the pod that a workload would create now, and its result. */
 export interface Rehearsal {
-  /** `StatefulSet sk`, or `Pod sk-0` for one without a template. */
+  /** The workload's name, such as `StatefulSet sk`, or `Pod sk-0` for a pod without a template. */
   readonly of: string;
   readonly next: Pod;
-  /** Where its `restore` would come from. `Unselected`: it would not match the cluster's selector. */
+  /** Where the new pod's `restore` would come from. `Unselected`: the pod would not match the cluster's selector. */
   readonly restore: 'Template' | 'Webhook' | 'None' | 'Unselected';
   /** Undefined until the first dry run has ended. */
   readonly admission?: Admission | undefined;
   readonly missingPullSecret?: string | undefined;
-  /** A ConfigMap, Secret or key without which it would not start. */
+  /** A missing ConfigMap, Secret or key without which the new pod would not start. */
   readonly missingReference?: string | undefined;
   /** A ConfigMap or Secret that the operator may not read. */
   readonly unreadReference?: string | undefined;
@@ -45,7 +45,7 @@ interface Entry {
 }
 
 const INTERVAL_MS = 15_000;
-/** A new entry of the webhook takes a moment to reach the API servers. */
+/** The first retry comes soon, because a new entry of the webhook takes only a moment to reach the API servers. */
 const FIRST_RETRY_MS = 1_000;
 
 function rehearsalName(pod: Pod, owners: Owners): string {
@@ -62,7 +62,7 @@ export function rehearsalOf(
   return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
 }
 
-/** The operator's image as the next pods get it: a webhook of others may point it at a mirror. */
+/** The operator's image as new pods would get it. Somebody else's webhook may change it to point at a mirror. */
 export function admittedImage(rehearsals: readonly Rehearsal[], image: string): string {
   const admitted = rehearsals.flatMap(({ restore, admission }) =>
     restore === 'Webhook' && admission?.kind === 'Admitted' ? (admission.pod ?? []) : [],
@@ -70,7 +70,7 @@ export function admittedImage(rehearsals: readonly Rehearsal[], image: string): 
   return admitted.map(findRestore)[0]?.image ?? image;
 }
 
-/** Whether the admission policy has added `restore` in the last dry run. Undefined if that showed no pod. */
+/** Whether the admission policy has added `restore` in the last dry run. Undefined if that dry run returned no pod. */
 export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined {
   const pod = admission?.kind === 'Admitted' ? admission.pod : undefined;
   return pod === undefined ? undefined : podMarks.injectedBy in (pod.metadata.annotations ?? {});
@@ -89,7 +89,7 @@ export function injectionOf(
   return { by: injected.length === 0 ? 'Template' : byPolicy ? 'Policy' : 'Webhook', webhook };
 }
 
-/** One rehearsal for each workload, without its result yet. */
+/** One planned dry run for each workload, without its result yet. */
 export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   const { source, protection } = view.spec;
   const pods = view.pods.filter((pod) => !isReplaced(view, idOf(view, pod)));
@@ -134,11 +134,14 @@ export class Rehearsals {
     this.options = options;
   }
 
-  /** Returns what is known now, and begins what is due. `operator` is undefined while its webhook is not registered. */
+  /**
+   * Returns the results that are known now, and begins the dry runs that are due. `operator` is undefined while its
+   * webhook is not registered.
+   */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // Keep old entries while a pod is missing: a workload whose pod is refused has none, and its finding must not
-    // vanish.
+    // Keep old entries while a pod is missing. A workload whose pod is refused has no pod to plan a dry run from, and
+    // its finding must not vanish.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);
@@ -195,7 +198,7 @@ export class Rehearsals {
     );
     const references = await readReferences(client, next, stop);
     if (!isInjected) return { admission, ...references };
-    // Only the admitted pod shows the secrets of its service account.
+    // Use the admitted pod, because only that has the pull secrets of its service account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
     // No secret is needed if a pod without any has pulled the image.
     const isProven = pods.some(

@@ -9,7 +9,10 @@ import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { findMissingReference } from './references.ts';
 
-/** What decides whether the replacement of a pod gets a node, and starts there. What may not be read is absent. */
+/**
+ * The nodes, volumes and pods that decide whether a pod's replacement gets a node, and starts there. Objects that may
+ * not be read are left out.
+ */
 export interface Site {
   /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
@@ -31,7 +34,7 @@ export function claimNames({ spec }: Pod): string[] {
   return spec.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
 }
 
-/** The sites of `some` of a cluster's pods, by their UIDs. */
+/** Reads the {@link Site} of each pod in `some`, and returns them by the pods' UIDs. */
 export async function readSites(
   client: Pick<KubeClient, 'get' | 'list'>,
   { pods, owners }: { readonly pods: readonly Pod[]; readonly owners: Owners },

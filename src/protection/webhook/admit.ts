@@ -47,13 +47,13 @@ export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | un
   };
 }
 
-/** The changes to a pod that is being created. No real pod is refused. */
+/** The changes to a pod that is being created. Only a dry run is ever refused, never a real pod. */
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
   const { [podMarks.roster]: _roster, ...given } = pod.metadata.annotations ?? {};
   if (given[podMarks.injectedBy] !== BY_POLICY || !isSelected(view, pod))
     return inject(view, pod, image, isDryRun, nowMs);
-  // The admission policy has run first, but knows less. So the webhook removes its additions, and decides as if there
-  // were no policy.
+  // The admission policy has already added `restore`, but its roster is less complete. So the webhook removes the
+  // policy's additions, and decides as if there were no policy.
   const annotations = { ...given, [podMarks.injectedBy]: 'Webhook' };
   const spec = withoutInjection(pod.spec);
   const undoing = [
@@ -82,7 +82,7 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
   const value = { ...annotations, [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) };
   const marks = [
     { op: 'add', path: '/metadata/annotations', value },
-    // A pod that is created from a copy of another one has not been verified.
+    // Remove the label `verified`. A new pod can have it only because it was created from a copy of another pod.
     ...(podMarks.verified in labels
       ? [{ op: 'remove', path: `/metadata/labels/${podMarks.verified.replace('/', '~1')}` }]
       : []),

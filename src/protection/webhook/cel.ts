@@ -21,7 +21,10 @@ export const HAS_RESTORE = some(
   `has(c.args) && "restore" in c.args && c.args.exists(a, a.startsWith("--data-dir"))`,
 );
 
-/** The API server wants all items of a list or map to have one type, which `dyn` gives them. */
+/**
+ * Writes a value as a CEL literal. The API server wants all items of a list or map to have one type, so each is wrapped
+ * in `dyn`.
+ */
 export function literal(value: unknown): string {
   if (value instanceof Computed) return value.expression;
   if (Array.isArray(value)) return `[${value.map((item) => `dyn(${literal(item)})`).join(', ')}]`;

@@ -16,8 +16,9 @@ const LIFETIME_MS = 3650 * DAY_MS;
 const RENEW_BEFORE_MS = 365 * DAY_MS;
 
 /**
- * The certificate that all replicas share, from the Secret with the name of the Service. It is issued when that is empty,
- * and renewed unless somebody else, such as cert-manager, has issued it.
+ * The webhook's certificate, which all operator pods share through the Secret with the name of the Service. A
+ * certificate is issued if the Secret is empty. It is renewed unless somebody else, such as cert-manager, has issued
+ * it.
  */
 export async function ensureCertificate(
   client: Pick<KubeClient, 'get' | 'replace'>,
@@ -31,7 +32,7 @@ export async function ensureCertificate(
   // Imported on demand, because the library is large and needed once in years.
   const { selfSign } = await import('./self-sign.ts');
   const { cert, key } = await selfSign(ISSUER, `${name}.${namespace}.svc`, nowMs - DAY_MS, nowMs + LIFETIME_MS);
-  // Trust the previous certificate too, because the other replica serves it for a moment longer.
+  // Trust the previous certificate too, because the other operator pod serves it for a moment longer.
   const ca = isEmpty ? cert : `${cert}\n${decode(stored).cert}`;
   const secret = {
     ...stored,

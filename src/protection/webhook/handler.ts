@@ -31,8 +31,8 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves AdmissionReviews. It reads everything from the API server, so a replica that is not the leader responds in the
- * same way, only with older positions. After an error the cluster's failure policy decides.
+ * Serves AdmissionReviews. It reads everything from the API server, so an operator pod that is not the leader responds
+ * in the same way, only with older WAL positions. After an error the cluster's failure policy decides.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -48,18 +48,24 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
   };
 }
 
-/** Limits memory, because a parsed pod takes many times its size. Further requests wait with their bodies unread. */
+/**
+ * The most reviews that run at once. This limits memory, because a parsed pod takes many times the size of its JSON.
+ * Further requests wait with their bodies unread.
+ */
 const REVIEWS_AT_ONCE = 8;
 const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);
 const EXPECTED =
   'expected POST /inject/NAMESPACE/CLUSTER or /evict/NAMESPACE/CLUSTER with the AdmissionReview of a pod or an eviction in that namespace';
-/** The time limit for an eviction. A refusal has to arrive before the API server gives up and allows it. */
+/**
+ * The time limit for reviewing an eviction. A refusal has to arrive before the API server gives up and allows the
+ * eviction.
+ */
 const EVICTION_REVIEW_MS = 3_000;
 
 async function review(options: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
   const at = clusterOfPath(message.url?.split('?')[0] ?? '');
   using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
-  // Cut off a caller that sends slowly, so that it does not keep its turn.
+  // Cut off a caller that sends slowly, so that it does not hold one of the `REVIEWS_AT_ONCE` places.
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
@@ -95,7 +101,7 @@ async function answerCreation(
   };
 }
 
-/** Refuses with 429, as a budget does: a drain then tries again. */
+/** Answers an eviction. It refuses with 429, as a PodDisruptionBudget does, so that a drain tries again. */
 async function answerEviction(
   { client, clock, log }: HandlerOptions,
   at: ObjectName,
@@ -118,7 +124,7 @@ async function answerEviction(
     objection = view === undefined ? undefined : await reviewEviction(client, view, eviction, deadline.signal);
   } catch (error) {
     log.warn({ pod: name, error: describeError(error) }, 'Eviction not reviewed');
-    // An operator that has lost its permissions must not block drains for good.
+    // Allow the eviction after `Forbidden`: an operator that has lost its permissions must not block drains for good.
     objection = isApiError(error, 'Forbidden') ? undefined : 'the operator could not read the safekeepers';
   }
   if (objection === undefined) return { allowed: true };

@@ -15,7 +15,7 @@ const NAMESPACES: ResourceType = {
   namespaced: false,
 };
 
-/** Undefined if it may not be read. */
+/** The operator's namespace as an owner reference. Undefined if the operator may not read it. */
 export async function readNamespaceOwner(client: Pick<KubeClient, 'get'>, name: string, signal: AbortSignal) {
   return await readOwner(client, NAMESPACES, name, signal);
 }

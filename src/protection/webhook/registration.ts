@@ -9,14 +9,14 @@ import { HAS_RESTORE } from './cel.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
-  /** The controllers set it while they run in this process. */
+  /** The scanned clusters. The controllers set this while they run in this process. */
   scanned?: ScannedClusters | undefined;
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
   /** The operator's namespace; undefined while that is not known. */
   readonly namespaceOwner?: OwnerReference | undefined;
   /** The CA bundle in PEM. Throws the reason if the webhook is not served. */
   caBundle(): string;
-  /** Both are undefined while it is not served. */
+  /** This field and the next are undefined while the webhook is not served. */
   readonly operator: OperatorImage | undefined;
   readonly certificateExpiresAtMs: number | undefined;
 }
@@ -36,7 +36,7 @@ type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
   /** No pod with one of these claims is created without the webhook. */
   readonly awaitedClaims?: readonly string[];
 };
-/** What the API server shall ask about a cluster's pods. */
+/** The requests about a cluster's pods that the API server should send to the webhook. */
 export interface WebhookEntries {
   readonly inject?: Injection | undefined;
   readonly evict?: boolean;
@@ -116,7 +116,10 @@ function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[]
   ];
 }
 
-/** Splits off an entry with `Fail` for the requests that meet one of the conditions, so that the operator's absence blocks no others. */
+/**
+ * Splits a webhook entry in two. Requests that meet one of the conditions get `failurePolicy: Fail`, and all others go
+ * on even while no operator runs.
+ */
 function failingFor<Entry extends { name: string; failurePolicy: string }>(
   entry: Entry,
   conditions: readonly string[],

@@ -13,7 +13,7 @@ import type { OperatorImage, WebhookEndpoint } from './registration.ts';
 
 export interface WebhookOptions {
   readonly client: KubeClient;
-  /** Its port is also the one to listen on. */
+  /** The webhook's Service. The server listens on the Service's port. */
   readonly service: WebhookEndpoint['service'];
   readonly host: string;
   /** The operator's own pod, whose image is injected. */
@@ -24,16 +24,16 @@ export interface WebhookOptions {
 
 const RELOAD_MS = 10_000;
 /**
- * Keep serving for this long after the stop signal, which arrives while the endpoint is still being removed. A refused
- * call would cost a pod its `restore`.
+ * Keep serving for this long after the stop signal, because Kubernetes is still removing the pod from the Service. If a
+ * call failed, the new safekeeper pod would get no `restore`.
  */
 const LINGER_MS = 5_000;
 const CLOSE_GRACE_MS = 2_000;
-/** Limits memory, because each connection may hold a whole pod. */
+/** The most open connections. This limits memory, because each connection may hold a whole pod. */
 const CONNECTIONS_MAX = 64;
 
 /**
- * The webhook of one replica of the operator, leader or not. While it cannot start, the operator heals as it does
+ * The webhook server of one operator pod, leader or not. While the server cannot start, the operator heals as it does
  * without a webhook.
  */
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
@@ -54,7 +54,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     this.running = this.run(this.stop.signal);
   }
 
-  /** Whether its first attempt is still under way, so that no request should be sent here. */
+  /** Whether the server's first attempt to start is still under way, so that no request should be sent here. */
   get isStarting(): boolean {
     return this.server === undefined && this.problem === undefined;
   }
