@@ -12,7 +12,7 @@ import type { ClusterRegistry } from './state/registry.ts';
 import { type Assessment, assessor } from './state/assessment.ts';
 import { memoized } from './state/shared.ts';
 
-// What the metrics show.
+// Collects the states of clusters and timelines for the metrics.
 
 /**
  * Yields the timelines of all clusters, and then objects that belong to none of those timelines. Timelines in the same

@@ -6,12 +6,12 @@ import type { KubeObject } from '../kube/object.ts';
 const DELETION_TIMEOUT_MS = 60_000;
 
 export type Terminating =
-  /** `afterMs`: when to look again. */
+  /** The object is expected to disappear. `afterMs` says when to check again. */
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /**
- * Judges an object whose deletion has begun; undefined for any other. If a finalizer holds it, its status must stop
- * claiming that all is safe.
+ * Judges an object whose deletion has begun; undefined for any other. If a finalizer holds the object, its status must
+ * stop claiming that all is safe.
  */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,
@@ -21,7 +21,7 @@ export function judgeTerminating(
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);
   const afterMs = sinceMs + DELETION_TIMEOUT_MS - clock.wallTimeMs();
-  // A clock that is far behind must not postpone this for long.
+  // Cap the wait, so that a clock that is far behind cannot postpone the check for long.
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
   const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
   const result =

@@ -35,7 +35,7 @@ export function reportingErrors(
   reconcile: Reconcile,
   { controller, metrics, clock, report }: UnexpectedOptions,
 ): Reconcile {
-  /** Start of uninterrupted failures, monotonic. */
+  /** For each key, the monotonic time since when its reconciles have failed without interruption. */
   const failingSince = new Map<ObjectKey, number>();
   return async (key, signal) => {
     try {
@@ -50,7 +50,8 @@ export function reportingErrors(
       const isStale = !signal.aborted && nowMs - sinceMs >= FAILING_MAX_MS;
       if (!isFault && !isStale) throw error;
       if (isFault) metrics.unexpectedErrors.inc({ controller });
-      // The report has its own deadline, because the reconcile's signal may be what has ended it.
+      // The report has its own deadline, because the reconcile may have failed for the very reason that its signal was
+      // aborted.
       using deadline = startDeadline(REPORT_TIMEOUT_MS, 'the report of an unexpected error', NEVER_ABORTED);
       await report(key, error, deadline.signal).catch(() => undefined);
       throw error;

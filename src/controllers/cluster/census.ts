@@ -24,7 +24,10 @@ export interface Census {
    */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
-  /** Whether the command `rescue` could begin any plan. It sees only timelines that have an object. */
+  /**
+   * Whether the command `rescue` could begin any plan. That command sees only timelines that have a SafekeeperTimeline
+   * object.
+   */
   readonly isAnyRescuable: boolean;
   /** Timelines that were given up. They are in no other count. */
   readonly retiredCount: number;

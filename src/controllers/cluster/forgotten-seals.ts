@@ -7,17 +7,17 @@ import { liftSeals } from '../access/discovery/lift-seals.ts';
 import { formatLifted } from '../access/discovery/lifted-seals.ts';
 import { REASONS } from '../../domain/conditions/reasons.ts';
 
-/** How many timelines and pods fit into a message. */
+/** The most timelines and pods that the message names. */
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**
  * Seals of timelines that the operator does not know, for example after all disks were wiped and the SafekeeperCluster
- * was created again. No restart lifts them, because the loss may just as well be real.
+ * was created again. No restart lifts them, because the disks may just as well have been lost by accident.
  */
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
   readonly pods: readonly SafekeeperPod[];
-  /** The operator knows no timeline, and most pods have reported such seals. */
+  /** Set if the operator knows no timeline at all, and most pods have reported such seals. */
   readonly areAllThereIs: boolean;
 }
 

@@ -38,8 +38,8 @@ export function healingOf(
 }
 
 /**
- * How many timelines were healed between two counts. It takes the smaller change, because a deletion also lowers
- * `degraded`, and a new timeline also raises `redundant`.
+ * How many timelines were healed between two counts. It takes the smaller of the changes in `degraded` and `redundant`,
+ * because a deletion also lowers the former, and a new timeline also raises the latter.
  */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);

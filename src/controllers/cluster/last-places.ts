@@ -5,8 +5,8 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 type Entry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 
 /**
- * Adds the last known pod and node to unreachable safekeepers that have no pod's address now. That is when people need
- * them most.
+ * Adds the last known pod and node to unreachable safekeepers that have no pod now. People need to know them most
+ * during such an outage.
  */
 export function withLastPlaces(
   entries: readonly Entry[],

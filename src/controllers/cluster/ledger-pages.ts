@@ -11,7 +11,10 @@ import { unlessGone } from '../timeline/stale-input.ts';
 
 export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergePatch'>;
 
-/** Stakater's Reloader would roll the safekeepers at every write, if their template mounts the ledger. */
+/**
+ * Tells Stakater's Reloader to ignore the ledger. It would otherwise restart the safekeepers at every write, if their
+ * template mounts the ledger.
+ */
 const annotations = { 'reloader.stakater.com/ignore': 'true' };
 
 export function configMapPages(client: LedgerClient, namespace: string, clusterUid: string): PageStore {
@@ -37,7 +40,7 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
       const patched = await unlessGone(client.mergePatch(CONFIG_MAPS, at, patch, signal));
       noteSharing(page, patched?.binaryData);
       if (patched !== undefined) return;
-      // RBAC can limit a creation to certain names only if it is an apply.
+      // Create the ConfigMap by server-side apply, because RBAC can limit an apply to certain names, but not a create.
       const metadata = { ...at, annotations, labels: { [labels.managedBy]: 'safekeeper-operator' } };
       const fieldManager = `safekeeper-operator-${clusterUid}`;
       await client.apply(CONFIG_MAPS, { metadata, binaryData }, { fieldManager, force: true }, signal);
@@ -45,7 +48,10 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
   };
 }
 
-/** Removes the pages of deleted clusters. Their journals go last, and so show whether anything is left to do. */
+/**
+ * Removes the ledger pages of deleted clusters. A cluster's journal (see state/ledger.ts) is removed last, so it shows
+ * whether anything is left to remove.
+ */
 export async function removeOrphanedPages(
   client: LedgerClient,
   namespace: string,
@@ -69,7 +75,8 @@ export async function removeOrphanedPages(
       else await client.delete(CONFIG_MAPS, metadata, { preconditions }, signal);
     }
   } catch (error) {
-    // A namespace that is being deleted loses its role bindings, and its ConfigMaps as well.
+    // Ignore `Forbidden`. A namespace that is being deleted loses its role bindings, and its ConfigMaps are deleted
+    // anyway.
     if (!isApiError(error, 'Forbidden')) throw error;
   }
 }

@@ -25,36 +25,47 @@ export interface LedgersOptions {
 interface Open {
   readonly table: TimelineTable;
   readonly ledger: Ledger;
-  /** Monotonic. */
+  /** Monotonic time of the last check of a stored page. */
   checkedAtMs: number | undefined;
   savedAtMs: number;
 }
 
-/** A change waits this long for others. With all shards the pause is 44 s, so a change is still stored within a minute. */
+/**
+ * The pause between two writes of the ledger, so that changes are written together. Each shard that was written adds
+ * `SHARD_PAUSE_MS`. With all shards that makes 44 s, so a change is still stored within a minute.
+ */
 const WRITE_PAUSE_MS = 20_000;
 const SHARD_PAUSE_MS = 1_500;
-/** Costs no request. */
+/** How often an unchanged ledger is checked for something to write. That check sends no request. */
 const IDLE_PAUSE_MS = 5_000;
 const CHECK_INTERVAL_MS = 60_000;
 const LAG_MS_MAX = 60_000;
-/** A permission that stays away must not stop all healing. */
+/**
+ * How long a forbidden read of the ledger is retried. After that the operator goes on without it, because a missing
+ * permission must not stop all healing.
+ */
 const PERMISSION_WAIT_MS = 60_000;
-/** The next leader waits for it. */
+/**
+ * The time limit for writing the ledgers when the operator stops. It is short, because the next leader waits for that.
+ */
 const LAST_SAVE_TIMEOUT_MS = 2_000;
 const LOGGED_NAMES_MAX = 20;
 
-/** Decides when the clusters' ledgers are written. No recovery waits for that. */
+/** Decides when the clusters' ledgers are written. No recovery waits for a write. */
 export class Ledgers {
   private readonly options: LedgersOptions;
   private readonly opened = new WeakMap<TimelineTable, Open>();
-  /** Monotonic. */
+  /** For each cluster, the monotonic time since when reading its ledger is forbidden. */
   private readonly refusedSinceMs = new Map<ObjectKey, number>();
 
   constructor(options: LedgersOptions) {
     this.options = options;
   }
 
-  /** Throws while the ledger cannot be read: without it, replicas that went back could be called safe. */
+  /**
+   * Reads the cluster's ledger into the table. Throws while the ledger cannot be read, because replicas that went back
+   * in time could be called safe without it.
+   */
   async load(cluster: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
     const { metadata } = cluster;
     const { client, clock, log } = this.options;
@@ -65,7 +76,8 @@ export class Ledgers {
     try {
       await ledger.load(signal);
     } catch (error) {
-      // With roles that allow no ConfigMaps, nothing was stored either. The first write reports that.
+      // Go on if the operator's role allows no ConfigMaps, because nothing was stored then either. The first write
+      // reports the missing permission.
       if (!isApiError(error, 'Forbidden') || this.awaitsPermission(cluster)) throw error;
     }
     this.refusedSinceMs.delete(keyOf(cluster));
@@ -95,14 +107,18 @@ export class Ledgers {
     }
   };
 
-  /** For an orderly stop, after the controllers have ended. Never rejects. */
+  /** Writes all changed ledgers at an orderly stop, after the controllers have ended. Never rejects. */
   async saveAll(signal: AbortSignal): Promise<void> {
     using deadline = startDeadline(LAST_SAVE_TIMEOUT_MS, 'the last write of the ledgers', signal);
     const ledgers = [...this.options.clusters.values()].flatMap((each) => this.writable(keyOf(each))?.ledger ?? []);
     await Promise.allSettled(ledgers.filter(({ needsSave }) => needsSave).map((each) => each.save(deadline.signal)));
   }
 
-  /** A refusal may pass, as when roles are being replaced. The first write would then destroy a ledger that was never read. */
+  /**
+   * Whether to keep waiting for the permission to read a ledger that is known to exist. A refusal may be temporary, for
+   * example while roles are replaced. If the operator went on, its first write would destroy a ledger that it has never
+   * read.
+   */
   private awaitsPermission(cluster: SafekeeperCluster): boolean {
     const nowMs = this.options.clock.monotonicMs();
     const sinceMs = this.refusedSinceMs.get(keyOf(cluster)) ?? nowMs;
@@ -110,7 +126,7 @@ export class Ledgers {
     return cluster.status?.protection?.timelines?.areAllStored === true && nowMs - sinceMs < PERMISSION_WAIT_MS;
   }
 
-  /** Returns the pause in ms. */
+  /** Does the work that is due on one ledger, and returns the pause in ms until the next call. */
   private async update(key: ObjectKey, open: Open, signal: AbortSignal): Promise<number> {
     const nowMs = this.options.clock.monotonicMs();
     if (open.checkedAtMs === undefined) await this.removeOrphans(key, signal);
@@ -137,7 +153,10 @@ export class Ledgers {
     return IDLE_PAUSE_MS;
   }
 
-  /** A failure is no problem of the cluster, because the journal still has every change. */
+  /**
+   * Moves entries from the ledger's journal into its shards. A failure is only logged, because the journal still has
+   * every change.
+   */
   private async compact(key: ObjectKey, ledger: Ledger, signal: AbortSignal): Promise<number> {
     try {
       return await ledger.compact(signal);

@@ -21,8 +21,8 @@ export function repairsOf(
   cluster: ClusterRuntime,
   crashing: readonly SafekeeperId[] = [],
 ): ReturnType<typeof findRepairs> {
-  // No restart during a migration: if a safekeeper is away when it should give up a timeline, its replica is deleted
-  // later, and with it WAL in remote storage.
+  // Restart nothing during a migration. If a safekeeper is away when it should give up a timeline, the storage
+  // controller deletes its replica later, and with it the timeline's WAL in remote storage.
   if (cluster.migrations?.isBusy === true) return new Map();
   const isAutomatic = cluster.spec.recovery.mode === 'Automatic';
   const records = [...cluster.timelines.values()];
@@ -45,7 +45,9 @@ function repairableIds(cluster: ClusterRuntime): number[] {
   return [...findRepairs([...cluster.timelines.values()], isUpIn(cluster.presence), [], false, true).keys()];
 }
 
-/** The parts of the status that say which safekeeper may stop, and which run of which pod was scanned for that. */
+/**
+ * The fields of the status that say which safekeeper may stop, and from which pod and container restart that was read.
+ */
 export function maintenanceOf(
   cluster: ClusterRuntime,
   census: Census,
@@ -82,7 +84,7 @@ export function maintenanceOf(
 }
 
 function placeOf({ pods, safekeepers }: ClusterRuntime, id: SafekeeperId, url: string) {
-  // The old address of a safekeeper without a pod may belong to another one.
+  // Name no pod for a safekeeper that has none, because its old address may belong to another safekeeper's pod.
   const pod =
     safekeepers.get(id)?.isAbsent === true
       ? undefined

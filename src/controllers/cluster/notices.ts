@@ -54,7 +54,8 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // Another lease counts only after our first write. Before that, it may be from an earlier operator.
+    // Another operator's Lease in the status counts only after we have written ours there. Before that, it may be left
+    // from an earlier operator.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(other, ({ namespace, name }) => ({

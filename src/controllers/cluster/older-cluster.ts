@@ -42,7 +42,7 @@ function locationsOf({ spec, status }: SafekeeperCluster): readonly SafekeeperLo
   return spec.safekeepers ?? status?.safekeepers?.filter(({ reachable }) => reachable) ?? [];
 }
 
-/** Two locations with a common key are the same safekeeper. */
+/** Keys that identify a location. Two locations with a common key are the same safekeeper. */
 function keysOf({ url, podName, podUid }: SafekeeperLocation, namespace: string | undefined): string[] {
   const name = podName ?? podNameOf(url, namespace);
   return [

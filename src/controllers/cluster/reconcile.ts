@@ -43,9 +43,9 @@ export interface ClusterReconcilerOptions extends ClusterRuntimeOptions {
   readonly client: Pick<KubeClient, 'apply' | 'create' | 'delete' | 'get' | 'list'>;
   readonly reporter: Pick<ClusterReporter, 'report' | 'warn' | 'forget'>;
   readonly metrics: Pick<OperatorMetrics, 'unexpectedErrors'>;
-  /** Each cluster has its own connections. */
+  /** Opens HTTP connections. Each cluster has its own. */
   readonly openHttp: OpenHttp;
-  /** Without it, changes of pods are noticed by the scans. */
+  /** The options for watching a cluster's pods. Without a watch, only the scans notice changes of pods. */
   readonly podWatch?: (key: ObjectKey) => PodWatchOptions;
 }
 
@@ -62,7 +62,7 @@ const SETTLING_POLL_MS = 100;
  */
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
-  /** The circumstances under which each cluster's timelines were last dispatched. */
+  /** For each cluster, the circumstances under which its timelines were last enqueued. */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   private readonly refills: Refills;
 
@@ -94,7 +94,7 @@ export class ClusterReconciler {
     const cluster = await this.connect(object, spec, signal);
     if (cluster === undefined) return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     if (!(await this.discover(object, cluster, signal)) || !(await this.isFirst(object, cluster, signal))) {
-      // Close the connection here, because nothing else closes that of a cluster which is not in the registry yet.
+      // Close the connection here. Nothing else closes the connection of a cluster that is not in the registry yet.
       cluster.connection.close();
       return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     }
@@ -185,8 +185,8 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the known cluster with the current spec and credentials, or a new one, which is not visible to others
-   * before its first scan. Without usable credentials it writes a status and returns undefined.
+   * Returns the cluster's `ClusterRuntime` with the current spec and credentials. A new one is not visible to other
+   * controllers before its first scan. Without usable credentials this writes a status and returns undefined.
    */
   private async connect(
     object: SafekeeperCluster,
@@ -227,7 +227,7 @@ export class ClusterReconciler {
     const { source } = cluster.spec;
     if (source.kind === 'static') {
       const urls = source.safekeepers.map(({ url }) => url);
-      // Without permission to list pods, DNS has to be enough.
+      // If listing pods fails, for example without the permission, rely on DNS alone.
       const pods = await listNamedPods(client, object.metadata.namespace, urls, signal).catch(() => []);
       signal.throwIfAborted();
       cluster.foundNamed(pods);
@@ -274,11 +274,11 @@ export class ClusterReconciler {
     const { namespace } = object.metadata;
     const found = discovery ?? { safekeepers: [] };
     const excluded = await findExcluded(this.options.client, namespace, selectors, found, signal);
-    // Ids remain valid when pods get other addresses.
+    // Keep the ids but not the addresses, which the new settings may change.
     return new Map([...safekeepers.keys()].filter((id) => !excluded.has(id)).map((id) => [id, undefined]));
   }
 
-  /** Whether no older cluster has the same safekeepers. Otherwise it writes a status. */
+  /** Whether no older SafekeeperCluster has the same safekeepers. If one has, this writes a status that says so. */
   private async isFirst(object: SafekeeperCluster, cluster: ClusterRuntime, signal: AbortSignal): Promise<boolean> {
     const pods = new Map(cluster.pods.map((pod) => [pod.url, pod]));
     const present = [...cluster.safekeepers.values()].filter(({ isAbsent }) => !isAbsent);
@@ -296,12 +296,15 @@ export class ClusterReconciler {
     return new ClusterConnection({ cluster: { namespace, name }, client, openHttp, clock, log });
   }
 
-  /** A cluster that was deleted and created again gets a new table, which also ends its alarms. */
+  /**
+   * The cluster's table of timelines. A cluster that was deleted and created again gets a new table, which also ends
+   * its alarms.
+   */
   private async tableOf(cluster: SafekeeperCluster, signal: AbortSignal): Promise<TimelineTable> {
     const { registry, objects, ledgers, clock } = this.options;
     const known = registry.timelinesOf(keyOf(cluster));
     if (known !== undefined && known.uid === cluster.metadata.uid) return known;
-    // Of several objects for one timeline the last one counts.
+    // Reverse the order of precedence: of several objects for one timeline, the table uses the last.
     const table = new TimelineTable(
       cluster,
       byPrecedence(objects.byIndex('cluster', keyOf(cluster))).toReversed(),

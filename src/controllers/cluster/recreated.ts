@@ -11,10 +11,10 @@ export interface Recreated {
 }
 
 /**
- * Finds replicas that were lost and created again since the scan `before`. A compute does that within a second, and may
- * have refilled them by now. Without a generation Neon stores no creation time. So they are recognized by metrics: the
- * safekeeper's new process has written all their WAL, although its old process had them already. Throws only the
- * signal's reason.
+ * Finds replicas that were lost and created again since the scan `before`. A compute creates a replica within a second,
+ * and may have refilled it by now. Without a generation Neon stores no creation time, so such a replica is recognized
+ * by metrics: the safekeeper's new process has written all of its WAL, although the old process already had the
+ * timeline. Throws only the signal's reason.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,

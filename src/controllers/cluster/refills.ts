@@ -6,7 +6,10 @@ import { RESTORE_HEADER } from '../../safekeeper/http-api/api.ts';
 import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
-/** Time between two readings. It also passes before the first one, because most starts are over by then. */
+/**
+ * The time between two readings of a refill's progress. The first reading waits this long too, because most starts are
+ * over by then.
+ */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;
 

@@ -18,7 +18,7 @@ export interface ClusterReporterOptions {
   readonly log: Logger;
   /** The lease of this operator; undefined when it runs without one. */
   readonly lease?: OperatorLease | undefined;
-  /** Adds the parts of the protection controller. */
+  /** Adds the protection controller's fields to a status. */
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
   /**

@@ -9,7 +9,7 @@ import { movesOf } from '../state/replacements.ts';
 
 /** What the reconciles of timelines depend on, apart from their replicas. */
 export interface Circumstances {
-  /** Who the members are or shall be: a change concerns every timeline. */
+  /** Who the members are or should be. A change here affects every timeline. */
   readonly members: string;
   /** Everything else. A change concerns only timelines that are being worked on, or that have an object. */
   readonly rest: readonly unknown[];

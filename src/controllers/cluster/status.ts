@@ -90,7 +90,7 @@ export function buildProblemStatus(
     observedGeneration: generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    // Safekeepers found by this spec are kept during a problem, because their pods may be gone when it is solved.
+    // Keep the safekeepers that this spec has found, because their pods may be gone by the time the problem is solved.
     safekeepers: object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined,
     missing: object.status?.missing,
     baselines: object.status?.baselines,
@@ -99,12 +99,15 @@ export function buildProblemStatus(
   };
 }
 
-/** Whether the status has changed enough to be written. Changes of `lastSeen` alone, and of most messages, are not. */
+/**
+ * Whether the status has changed enough to be written. Changes of `lastSeen` alone, and of most messages, are not
+ * enough.
+ */
 export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const significantFields = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
     return JSON.stringify([
-      // Without the positions, which always change.
+      // Compare only the timelines' names here, because their positions always change.
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
@@ -214,7 +217,7 @@ function conditions(
   return claimConditions(object.status?.conditions ?? [], claims, object.metadata.generation, wallTimeMs);
 }
 
-/** QuorumIntact and Available. */
+/** The conditions `QuorumIntact` and `Available`. */
 function majorityConditions(census: Census | undefined): Condition[] {
   if (census === undefined)
     return [{ ...QUORUM_UNKNOWN, message: 'The cluster is not being observed.' }, AVAILABILITY_UNKNOWN];

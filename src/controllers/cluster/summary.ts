@@ -26,8 +26,8 @@ const INTERVAL_MIN_MS = 1_000;
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
 /**
- * Routine updates come at least this often, for people who watch the figures, unless that would exceed
- * `URGENT_SHARE_MAX`.
+ * Routine updates come at least this often, so that people see current figures, unless they would take more of the time
+ * than `URGENT_SHARE_MAX`.
  */
 const ROUTINE_INTERVAL_MS = 10_000;
 

@@ -7,7 +7,7 @@ import type { Inventory } from '../access/inventory/inventory.ts';
 import type { TimelineRecord } from './record.ts';
 import { memoized } from './shared.ts';
 
-/** What a timeline means for its cluster's counts, budget and metrics. */
+/** How a timeline counts in its cluster's totals, PodDisruptionBudget and metrics. */
 export interface Assessment {
   /**
    * `Uncounted`: the timeline is being deleted, is left over from a deletion, or is retired, or its object has a wrong
@@ -21,7 +21,7 @@ export interface Assessment {
   readonly redundancy: Redundancy;
   readonly isUnavailable: boolean;
   readonly commitsWait: boolean;
-  /** Whether it has no replica to spare, or may have none. */
+  /** Whether the timeline has no replica to spare, or may have none. */
   readonly holdsMaintenance: boolean;
 }
 
@@ -37,8 +37,8 @@ const UNREAD: Assessment = {
 };
 
 /**
- * Returns a function that assesses a `TimelineRecord` by its verdict and the last scan. An unreachable safekeeper thus
- * counts at once, before its timelines are read. Equal results share one object.
+ * Returns a function that assesses a `TimelineRecord` by its verdict and the last scan. So an unreachable safekeeper
+ * counts at once, before its timelines are read again. Equal results share one object.
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { DelayHeap } from '../../kube/queue/delay-heap.ts';
 
-/** The rate of reads that only refresh a verdict, while no recovery can begin. */
+/** How many waiting timelines are read each second just to refresh their verdict, while no recovery can begin. */
 const REFRESHES_PER_SECOND = 20;
 /** The most concurrent reads, so that they do not delay the requests of running recoveries. */
 const READING_MAX = 8;
@@ -35,7 +35,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Reads for recoveries use up the budget for refreshes, so none are made while copies are quick.
+    // Reads that begin a recovery count against the rate for refreshes. So nothing is refreshed while copies finish
+    // quickly.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -5,8 +5,8 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the brake is computed, because that may walk all losses. With 1,000 losses it is computed again
- * after about 10 changes of the table, or after the next scan.
+ * Limits how often the storm brake is computed, because that may walk all losses. With 1,000 losses it is computed
+ * again after about 10 changes of the table, or after the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 

@@ -38,7 +38,7 @@ export interface ClusterRuntimeOptions {
   readonly client: Pick<KubeClient, 'list'>;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Uniform in [0, 1). */
+  /** Returns a random number, uniform in [0, 1). */
   readonly random: () => number;
   readonly enqueueTimeline: (key: ObjectKey, priority: Priority) => void;
 }
@@ -137,7 +137,7 @@ export class ClusterRuntime {
     return this.knownPods;
   }
 
-  /** Wall time; undefined before the first scan. */
+  /** Wall time of the last scan; undefined before the first. */
   get scannedAtMs(): number | undefined {
     return this.lastScanAtMs;
   }
@@ -161,7 +161,7 @@ export class ClusterRuntime {
     return this.pause;
   }
 
-  /** Unexpected error of the last reconcile, for people. */
+  /** The message of an unexpected error in the last reconcile, if any. */
   get fault(): string | undefined {
     return this.unexpected;
   }
@@ -210,8 +210,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * For a replica that the safekeeper does not find: whether it is sealed, and whether the operator would restart the
-   * pod for it (`Managed`). If a pod has too many seals to name them all, every missing replica counts as sealed.
+   * Whether a replica that the safekeeper does not find is sealed: `Managed` if the operator would restart the pod for
+   * it, otherwise `Unmanaged`. If a pod has too many seals to name them all, every missing replica counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const sealed = this.podOf(id)?.sealed;
@@ -330,7 +330,7 @@ export class ClusterRuntime {
     this.unexpected = undefined;
   }
 
-  /** Only the first fault of a scan is reported. */
+  /** Notes an unexpected error. Only the first one of a scan is reported. */
   noteFault(message: string): void {
     this.unexpected ??= message;
   }

@@ -21,7 +21,9 @@ export class CreationBackoff {
     return this.isOpen;
   }
 
-  /** `areWanted`: whether any timeline still lacks its object. */
+  /**
+   * Call it after each scan, to allow another attempt. `areWanted` says whether any timeline still lacks its object.
+   */
   scanned(areWanted: boolean): void {
     this.isOpen = true;
     if (!areWanted) this.refusal = undefined;
@@ -31,7 +33,7 @@ export class CreationBackoff {
     this.refusal = undefined;
   }
 
-  /** A timeout or throttling pauses the attempts too, but does not count as a refusal. */
+  /** Notes a failed creation. A timeout or throttling pauses the attempts too, but does not count as a refusal. */
   failed(error: unknown): void {
     const isRefused = error instanceof KubeApiError && error.reason !== 'TooManyRequests';
     if (isRefused && this.isOpen) this.refusal = { message: describeError(error), isLasting: this.isRefused };

@@ -3,27 +3,31 @@ import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 
 /**
- * A *gap* is a time in which an operator ran without keeping the ledger: a release before 0.3.0, or one that could not write it. The
- * ledger then still has the timelines that were deleted meanwhile, and safekeepers forget deletions. Its age cannot show a gap, because
- * a cluster at rest never writes it. The status can: an operator that keeps the ledger says so there.
+ * A *gap* is a time in which an operator ran without keeping the ledger up to date: a release before 0.3.0, or one that
+ * could not write it. The ledger then still has the timelines that were deleted meanwhile, and safekeepers forget
+ * deletions. The ledger's age cannot show a gap, because an idle cluster never writes it. The cluster's status can,
+ * because an operator that keeps the ledger says so there.
  *
- * After a gap the ledger's positions still count. Only its word that a timeline *exists* needs a second source. Until it has one, the
- * entry is *unconfirmed*: it stays in the ledger, but is no timeline of the table.
+ * After a gap the ledger's positions are still trusted. But that a timeline *exists* has to be confirmed by a second
+ * source. Until then its entry is *unconfirmed*: it stays in the ledger, but the table has no such timeline.
  */
 export class LedgerGap {
-  /** By `tenant/timeline`. */
+  /** The unconfirmed entries, by `tenant/timeline`. */
   readonly unconfirmed = new Map<string, LedgerEntry>();
   /** How many timelines the last operator knew. */
   readonly timelineCount: number;
-  /** Wall time in ms of its last scan, by which it knew that. */
+  /** Wall time in ms of the last operator's last scan, from which it had that count. */
   private readonly countedAtMs: number;
   /** Wall time in ms of the latest read in the ledger. */
   private lastReadAtMs = 0;
 
-  /** Undefined if the ledger was kept, or if the status has no count with which to compare it. */
+  /**
+   * The gap before this operator started. Undefined if the ledger was kept, or if the status has no count of timelines
+   * to compare it with.
+   */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
     const { records, protection, timelines, safekeepers = [] } = status;
-    // 0.3.0 said it only of a protected cluster.
+    // Release 0.3.0 had no `keepsLedger`. It set `areAllStored`, and only in a protected cluster.
     const wasKept = records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
     if (wasKept || timelines === undefined) return undefined;
     const countedAtMs = Math.max(0, ...safekeepers.map(({ lastSeen = '' }) => Date.parse(lastSeen) || 0));
@@ -35,12 +39,18 @@ export class LedgerGap {
     this.countedAtMs = countedAtMs;
   }
 
-  /** Whether the ledger is later than the status after all. It may then have timelines that the count lacks. */
+  /**
+   * Whether the ledger turns out to be newer than the status, so that there was no gap. The ledger may then have
+   * timelines that the status has not counted.
+   */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
-  /** Call it with every entry. Returns whether it has kept the entry as unconfirmed. `isNamed`: a status has the timeline too. */
+  /**
+   * Call it with every entry of the ledger. Returns whether it has kept the entry as unconfirmed. `isNamed` says that a
+   * status names the timeline too, which confirms it.
+   */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;
     const readAtMs = unpackPositions(entry.packed).baseline?.readAtMs ?? 0;

@@ -19,30 +19,34 @@ import type { TimelineTable } from './table.ts';
 /** Where the pages of one cluster are stored. */
 export interface PageStore {
   readonly namespace: string;
-  /** Whether the journal's ConfigMap had the journal of another cluster too, when it was last read or written. */
+  /**
+   * Whether the ConfigMap with this cluster's journal also had another cluster's journal, when it was last read or
+   * written.
+   */
   readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
   write(page: number, bytes: Buffer, signal: AbortSignal): Promise<void>;
 }
 
-/** About 600 KiB, of the 1 MiB that a ConfigMap may have. */
+/** The most entries in the journal. They take about 600 KiB, of the 1 MiB that a ConfigMap may have. */
 export const JOURNAL_ENTRIES_MAX = 4_000;
-/** A journal of this size is under 10 KiB, which is not worth a further ConfigMap. */
+/** Up to this many entries stay in the journal. They take under 10 KiB, which is not worth a further ConfigMap. */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
 /**
- * Keeps a cluster's stored pages equal to its table. Every change goes to the journal, which is always written whole. Writing a shard
- * takes its timelines out of the journal: that is a *fold*.
+ * Keeps a cluster's ledger equal to its table of timelines. The ledger consists of *pages*, each in a ConfigMap: one
+ * *journal*, and *shards*, among which the timelines are divided. Every change goes to the journal, which is always
+ * written whole. Writing a shard takes its timelines out of the journal, and is called a *fold*.
  */
 export class Ledger {
   private readonly table: TimelineTable;
   private readonly store: PageStore;
   private readonly onDamage: (page: number) => void;
-  /** Timelines of which the shards have no entry, or an outdated one. */
+  /** The timelines in the journal: those of which the shards have no entry, or an outdated one. */
   private readonly journal = new Set<string>();
-  /** Of the pages as they were last read or written. */
+  /** The digest of each page, as it was last read or written. */
   private readonly digests = new Map<number, string>();
-  /** By shard: how many of its entries the journal has repeated unchanged since its last fold. */
+  /** For each shard: how many unchanged entries of it were written with the journal since the shard's last fold. */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
   private lastChanged: ReadonlySet<string> = new Set();
@@ -59,25 +63,34 @@ export class Ledger {
     return !this.isJournalStored || this.table.hasUnsaved;
   }
 
-  /** Whether the writes of other clusters repeat this journal, also while this cluster is at rest. */
+  /**
+   * Whether this journal shares its ConfigMap with other clusters. Their writes then store it again, even while this
+   * cluster is idle.
+   */
   get isJournalShared(): boolean {
     return this.store.isJournalShared;
   }
 
-  /** Gives a new table what former operators have stored. */
+  /** Fills a new table with what earlier operator processes have stored. */
   async load(signal: AbortSignal): Promise<void> {
     await this.compare((key, entry) => this.table.inherit(key, entry), signal);
     this.table.takeUnsaved();
   }
 
-  /** Reads one page. If somebody has changed or deleted it, the next save puts that right. */
+  /**
+   * Checks one stored page, a different one at each call. If somebody has changed or deleted it, the next save writes
+   * it again.
+   */
   async check(signal: AbortSignal): Promise<void> {
     const [page, digest] = [...this.digests][this.checkCount++ % this.digests.size] ?? [];
     if (page !== undefined && digestOf(await this.store.read(page, signal)) !== digest)
       await this.compare(() => undefined, signal);
   }
 
-  /** Returns the number of shards that it has written. The journal comes last, so an interruption loses nothing stored. */
+  /**
+   * Stores the table's changes, and returns the number of shards that it has written. The journal is written last, so
+   * an interruption loses nothing that was stored.
+   */
   async save(signal: AbortSignal): Promise<number> {
     this.lastChanged = this.table.takeUnsaved();
     for (const key of this.lastChanged) this.journal.add(key);
@@ -89,15 +102,17 @@ export class Ledger {
         await this.writeJournal(signal);
         return foldCount;
       } catch (error) {
-        // Entries differ in size, and the journals of other clusters share the ConfigMap. Only the API server knows what fits.
+        // If the journal is too large, try again with half as many entries. Only the API server knows what fits,
+        // because entries differ in size, and the journals of other clusters share the ConfigMap.
         if (this.journal.size === 0 || !isTooLarge(error)) throw error;
       }
     }
   }
 
   /**
-   * Call it after each write of the journal. It folds a shard once the repeats of its entries have cost as much as that fold, so
-   * folds at most double what is written. Nothing is lost if it fails. Returns the number of shards that it has written.
+   * Shrinks the journal; call it after each write of the journal. A shard is folded once rewriting its unchanged
+   * entries with the journal has cost as much as writing the shard. So folds at most double what is written. Nothing is
+   * lost if this fails. Returns the number of shards that it has written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
@@ -130,7 +145,7 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // First, so that a shard that is refused is not tried again at once.
+    // Reset the count before the write, so that a shard that is refused is not tried again at once.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);
@@ -152,7 +167,7 @@ export class Ledger {
     this.digests.set(page, digestOf(bytes));
   }
 
-  /** Reads all pages, one at a time, and puts every timeline into the journal that they lack or have wrong. */
+  /** Reads all pages, one at a time. Every timeline whose stored entry is missing or wrong is put into the journal. */
   private async compare(onEntry: (key: string, entry: LedgerEntry) => void, signal: AbortSignal): Promise<void> {
     const digests = new Map<number, string>();
     const damaged = new Set<number>();
@@ -189,12 +204,18 @@ function isSameEntry(one: LedgerEntry, other: LedgerEntry): boolean {
   return !havePositionsChanged(one.packed, other.packed) && isDeepStrictEqual(one.memberFacts, other.memberFacts);
 }
 
-/** A ConfigMap of more than 1 MiB is invalid, and a request of more than 3 MiB is not even read. */
+/**
+ * Whether the API server refused a page for its size. A ConfigMap of more than 1 MiB is invalid (422), and a request of
+ * more than 3 MiB is not even read (413).
+ */
 function isTooLarge(error: unknown): boolean {
   return error instanceof KubeApiError && (error.code === 413 || error.code === 422);
 }
 
-/** Part of the stored format: an entry in another shard would never be replaced. */
+/**
+ * The shard that has the timeline. This function is part of the stored format: if it changed, entries in their old
+ * shards would never be replaced.
+ */
 function shardOf(key: string): number {
   return 1 + (crc32(key) % SHARD_COUNT);
 }

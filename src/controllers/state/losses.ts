@@ -11,18 +11,21 @@ export interface Loss {
   /** When the loss was first seen: as monotonic time in ms, and as a timestamp for people. */
   readonly sinceMs: number;
   readonly since: string;
-  /** The process that reports it. While that runs, the replica cannot have been restored in between. */
+  /**
+   * The safekeeper's process that reports the loss. While that process runs, the replica cannot have been restored and
+   * lost again unnoticed.
+   */
   readonly process: ProcessStart | undefined;
-  /** Monotonic time in ms since when that process has reported it. */
+  /** Monotonic time in ms since when `process` has reported the loss. */
   readonly reportedSinceMs: number;
   /**
-   * Set if that process has refused a copy because of a directory that it could not load: the monotonic time of the
-   * next attempt.
+   * Set if the safekeeper's process has refused a copy because of a directory that it could not load. The value is the
+   * monotonic time of the next attempt.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if a directory has kept that process from creating a seed. It is probably a seal, which a pod that started
-   * without `restore` does not report.
+   * Set if an existing directory has kept the safekeeper's process from creating a seed. The directory is probably a
+   * seal, which a pod that started without `restore` does not report.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -41,7 +44,7 @@ export const UNLOADABLE_RETRY_MS = 60 * 60_000;
  */
 const SEAL_RETRY_MS = 45_000;
 
-/** Until when the directory counts as being in the way of a pull; undefined once that time has come. */
+/** When a pull may be tried again after a directory has blocked one; undefined once that time has come. */
 export function nextPullAtMs({ unloadableUntilMs }: Loss, isSealed: boolean, nowMs: number): number | undefined {
   if (unloadableUntilMs === undefined || unloadableUntilMs <= nowMs) return undefined;
   return isSealed ? Math.min(unloadableUntilMs, nowMs + SEAL_RETRY_MS) : unloadableUntilMs;

@@ -28,29 +28,29 @@ export interface Facts {
   readonly branches?: BranchFacts | undefined;
 }
 
-/** The object that shows a timeline. */
+/** The SafekeeperTimeline that shows a timeline. */
 interface ShowingObject {
   readonly uid: string | undefined;
   readonly name: string;
-  /** Whether its status has the facts. */
+  /** Whether the object's status has the timeline's {@link Facts}. */
   readonly isStored: boolean;
 }
 
 export interface RecordObserver {
-  /** Hears of every change while a replica is lost, and of the end of the last loss. */
+  /** Called for every change of the timeline while a replica is lost, and when the last loss ends. */
   readonly onLossChange: (record: TimelineRecord) => void;
-  /** Hears of every change that the ledger has to store. */
+  /** Called for every change that the ledger has to store. */
   readonly onEntryChange: (record: TimelineRecord) => void;
 }
 
 const NOTHING_PACKED = packPositions(NO_POSITIONS);
-/** Each step of a reconcile asks for them. */
+/** Caches the positions that were unpacked last, because each step of a reconcile asks for them. */
 const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: unpackPositions });
 
 /** All that is known of one timeline, whether it has an object or not. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
-  /** Whether a former operator has seen it, even if nothing else of it was stored. */
+  /** Whether an earlier operator process has seen the timeline, even if nothing else about it was stored. */
   readonly isInherited: boolean;
   private readonly observer: RecordObserver;
   private currentObject: ShowingObject | undefined;
@@ -92,7 +92,9 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.currentBranches;
   }
 
-  /** Monotonic time in ms at which `branches.cutLsn` was set. That of a former operator is before any other. */
+  /**
+   * Monotonic time in ms at which `branches.cutLsn` was set. Negative infinity if an earlier operator process set it.
+   */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
   }
@@ -114,24 +116,27 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.lastReadAtMs;
   }
 
-  /** Undefined once a replica has shown a later commit. */
+  /** The last read that showed the timeline idle. Undefined once a replica has shown a later commit. */
   get lastRest(): Rest | undefined {
     const [atMs, endLsn] = [this.restedAtMs, this.positions.baseline?.endLsn];
     return atMs === undefined || endLsn === undefined ? undefined : { atMs, endLsn };
   }
 
-  /** Whether there is no verdict, or something has happened since that it does not know of. */
+  /** Whether there is no verdict, or something has happened since the verdict that may have outdated it. */
   get isStale(): boolean {
     return this.lastVerdict === undefined || this.voidedAtMs !== undefined;
   }
 
-  /** Whether a safekeeper is known to have had it, even one that was replaced since. An object alone may have a wrong id. */
+  /**
+   * Whether a safekeeper is known to have had the timeline, even one that was replaced since. An object alone proves
+   * nothing, because it may have a mistyped id.
+   */
   get wasSeen(): boolean {
     const { holders, membersWhenWhole, deletedOn } = this.currentMemberFacts;
     return this.isInherited || holders.length + membersWhenWhole.length + deletedOn.length > 0;
   }
 
-  /** Whether the timeline has, or had, anything to do with the safekeeper. */
+  /** Whether the safekeeper is or may be a member of the timeline, has had it, or was replaced in it. */
   involves(id: SafekeeperId): boolean {
     const { members, holders, replaced } = this.currentMemberFacts;
     return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
@@ -156,7 +161,10 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     if (hadLosses || this.currentLosses.size > 0) this.observer.onLossChange(this);
   }
 
-  /** Takes the ledger's entry. A status has a change of members sooner, but its positions may be an hour old. */
+  /**
+   * Merges the ledger's entry into what a status has provided. The status is preferred for the members, because it
+   * shows their changes sooner. But its positions may be an hour old.
+   */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
     const branches = unpackBranches(packed, this.currentBranches);
@@ -173,7 +181,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     else this.learn({ positions: mergePositions(stored, this.positions), branches });
   }
 
-  /** The timeline was reported to be deleted on these safekeepers, which lack it. */
+  /** Notes that the timeline was reported as deleted on these safekeepers. */
   learnDeletion(ids: readonly SafekeeperId[], by: 'Safekeeper' | 'Controller'): void {
     const { memberFacts } = this;
     const isDeletedAtController = memberFacts.isDeletedAtController || by === 'Controller';
@@ -182,12 +190,12 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     });
   }
 
-  /** A rescue has chosen where the timeline goes on. No replica is judged by its own past any more. */
+  /** Starts over with the baseline that a rescue has chosen. What was remembered about each replica is dropped. */
   beginAnew(baseline: Baseline): void {
     this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });
   }
 
-  /** `atMs` is wall time. */
+  /** Notes that the timeline was seen idle at the wall time `atMs`. Undefined clears the note. */
   noteRest(atMs: number | undefined): void {
     this.restedAtMs = atMs;
   }
@@ -199,20 +207,20 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     if (this.currentLosses.size > 0) this.observer.onLossChange(this);
   }
 
-  /** The facts stay. */
+  /** Marks the verdict as out of date. The stored facts stay. */
   invalidateVerdict(nowMs: number): void {
     this.voidedAtMs = nowMs;
   }
 
   /**
-   * A person has deleted the object of a timeline in trouble, to accept what there is now. A deletion is taken back only
-   * while a majority has the timeline. The members stay.
+   * Accepts the timeline's current state, after a person has deleted the object of a timeline with a problem. A
+   * reported deletion of the timeline is forgotten only if a majority still has it. The members are kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // Beside a sound majority a hollow replica is repaired, not accepted.
+    // Accept hollow replicas only if the quorum is lost. If a majority is sound, a hollow replica is repaired instead.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

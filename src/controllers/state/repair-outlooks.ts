@@ -11,7 +11,7 @@ export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
   private refusalOfAll: Blocker | undefined = UNREAD;
 
-  /** The outlook for a safekeeper. One without a pod has no obstacles yet. */
+  /** The outlook for a safekeeper's repair. A safekeeper without a pod has no obstacles yet. */
   of(id: SafekeeperId): RepairOutlook {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }

@@ -18,7 +18,7 @@ export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, s
 export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
   if (drain.size === 0) return replace;
   const moves = new Map([...[...drain].map(([id, to]) => [id, replace.get(to) ?? to] as const), ...replace]);
-  // No safekeeper takes its own place.
+  // Drop moves in which a safekeeper would take its own place.
   return new Map([...moves].filter(([id, by]) => id !== by));
 }
 

@@ -13,23 +13,24 @@ import type { TimelineTable } from './table.ts';
 export interface ScheduleOptions {
   readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
   readonly verifyIntervalMs: () => number;
-  /** Checks of files pause while this is true, because recoveries check the disks that they need themselves. */
+  /** Checks of WAL files pause while this is true, because each recovery checks the disks that it needs by itself. */
   readonly areRecoveriesBusy: () => boolean;
   readonly isMassLoss: () => boolean;
   /** How many recoveries could begin now. */
   readonly freeSlots: () => number;
   /**
-   * Finds the timelines that should be read before their turn. It costs a fraction of reading them all. Never rejects.
+   * Finds the timelines that should be read before their turn. That costs a fraction of reading them all. Never
+   * rejects.
    */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
-  /** Takes `tenant/timeline`. */
+  /** Requests a reconcile of the timeline, given as `tenant/timeline`. */
   readonly enqueue: (key: string) => void;
   readonly clock: Clock;
-  /** Uniform in [0, 1). */
+  /** Returns a random number, uniform in [0, 1). */
   readonly random: () => number;
 }
 
-/** Dispose it when the reconcile has ended. */
+/** One reconcile, as the schedule sees it. Dispose it when the reconcile has ended. */
 export interface Check extends Disposable {
   /**
    * The number of the round, if this reconcile should also check the timeline's WAL files. It selects which segments of
@@ -43,23 +44,28 @@ export interface Check extends Disposable {
  */
 const CHECKS_MAX = 64;
 /**
- * The most checks during a mass recovery. They follow each other without a pause, so they use the time that slow copies
- * leave.
+ * The most concurrent checks during a mass recovery. They follow each other without a pause, so they use the time that
+ * slow copies leave free.
  */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
-/** Time for each timeline in a round. With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
+/**
+ * A *round* reads every timeline once, and lasts this long for each timeline. With 10,000 timelines that makes an hour,
+ * the default of `verifyInterval`.
+ */
 const INTERVAL_MS_EACH = 360;
 /** How often {@link screen} runs in a round: every five minutes in a round of an hour. */
 const SCREENS_PER_ROUND = 12;
-/** A round of file checks lasts this many rounds of status reads, because it takes a safekeeper longer. */
+/**
+ * A round of file checks lasts this many rounds of status reads, because checking files is more work for a safekeeper.
+ */
 export const FILE_INTERVALS = 6;
 /** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The first round gets a random number below this. It exceeds the number of rounds that cover all segments of the
- * longest timelines.
+ * The first round of file checks gets a random number below this. It is more than the number of rounds that are needed
+ * to cover all segments of the longest timeline.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -67,20 +73,23 @@ const SETTLING_COUNT_MAX = 500;
 const TICK_MS_MIN = 1_000;
 const TICK_MS_MAX = 10_000;
 
-/** All periodic checks of a cluster's timelines, evenly spread and within one budget. Each is an ordinary reconcile. */
+/**
+ * Schedules all periodic checks of a cluster's timelines, evenly spread and under one common limit. Each check is an
+ * ordinary reconcile.
+ */
 export class CheckSchedule {
   readonly backlog: Backlog;
   private readonly options: ScheduleOptions;
   private readonly statuses: Round;
   private readonly files: Round;
-  /** By `tenant/timeline`. */
+  /** The timelines whose check is queued, as `tenant/timeline`. */
   private readonly queued = new Set<string>();
   private runningCount = 0;
   private awaited = { keys: new Set<string>(), untilMs: 0 };
   private readingFiles: string | undefined;
   /** Time in ms that checks of files may still use. Negative after a check that took long. */
   private fileBudgetMs = 0;
-  /** Time in ms since the last screen; undefined during one. */
+  /** Time in ms since {@link screen} last ran; undefined while it runs. */
   private unscreenedMs: number | undefined = 0;
 
   constructor(options: ScheduleOptions) {
@@ -105,13 +114,13 @@ export class CheckSchedule {
     return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;
   }
 
-  /** Sets {@link isSettling} until each of these timelines has been reconciled. It is skipped for very many. */
+  /** Sets {@link isSettling} until each of these timelines has been reconciled, unless there are very many of them. */
   expect(records: readonly TimelineRecord[]): void {
     const keys = records.length > SETTLING_COUNT_MAX ? [] : records.map(({ name }) => name.key);
     this.awaited = { keys: new Set(keys), untilMs: this.options.clock.monotonicMs() + SETTLING_MS_MAX };
   }
 
-  /** Never rejects. */
+  /** Enqueues the checks that are due, until the signal is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, table } = this.options;
     for (;;) {
@@ -134,7 +143,7 @@ export class CheckSchedule {
     this.fill();
   }
 
-  /** Call it for every reconcile, whatever has caused it. */
+  /** Notes the start of a reconcile. Call it for every reconcile, whatever has caused it. */
   begin(key: string): Check {
     const { clock } = this.options;
     const startedMs = clock.monotonicMs();
@@ -193,7 +202,7 @@ class Round {
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();
-  /** Kept, because a new iterator would walk over all deleted entries. */
+  /** An iterator over `first`. It is kept, because a new one would walk over all deleted entries of the map. */
   private nextFirst: Iterator<TimelineRecord, undefined> | undefined;
   private rest: Iterator<TimelineRecord, undefined> | undefined;
   private dueCount = 0;

@@ -4,7 +4,7 @@ const known = new LRUCache<string, object>({ max: 10_000 });
 const handedOut = new WeakSet<object>();
 
 /**
- * Returns one shared object for equal values, which nobody may change. That saves memory: there may be 100,000
+ * Returns one shared object for equal values. Nobody may change that object. Sharing saves memory: there may be 100,000
  * timelines, and most are alike.
  */
 export function shared<Value extends object>(value: Value): Value {
@@ -22,7 +22,7 @@ export function shared<Value extends object>(value: Value): Value {
   return kept;
 }
 
-/** Computes once for each shared value. */
+/** Caches `compute` by the identity of its argument, so that it runs once for each shared value. */
 export function memoized<From, To extends object>(compute: (from: From) => To): (from: From) => To {
   const computed = new Map<From, To>();
   return (from) => {

@@ -20,7 +20,7 @@ import type { Facts } from './record.ts';
 // Reads and writes the facts in a SafekeeperTimeline's status: members, baseline, positions and losses. A restarted operator begins
 // with them.
 
-/** Undefined when the status has none. */
+/** The facts in the object's status; undefined if it has none. */
 export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undefined {
   const parsed = parseTimelineStatus(object);
   if (!parsed.ok || parsed.value.replicas === undefined) return undefined;
@@ -33,7 +33,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
-    // Lost replicas show no generation.
+    // Check the baseline too, because lost replicas show no generation.
     isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
@@ -55,7 +55,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
   return { memberFacts, positions, losses: parseLosses(lost, clock) };
 }
 
-/** The fields that {@link factsOf} reads, but for `replicas` and `replacement`. */
+/** The status fields that {@link factsOf} reads, except `replicas` and `replacement`. */
 export function factEntries(
   { memberFacts, positions: { baseline } }: Facts,
   isReady: boolean,
@@ -94,7 +94,7 @@ export function replicaEntry({ id, state }: Replica, { memberFacts, positions, l
   };
 }
 
-/** `replicas` stand in for what an earlier release did not store. */
+/** Parses a stored baseline. Fields that an earlier release did not store are derived from `replicas`. */
 export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<KnownPosition>): Baseline | undefined {
   return completeBaseline(fieldsOfEntry(entry), replicas);
 }
@@ -110,5 +110,8 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
   return { commitLsn, flushLsn, term, lastLogTerm, generation: parseGeneration(entry.generation) };
 }
 
-/** Positions in a status are renewed at this age, or later in a large cluster. The ledger has the current ones. */
+/**
+ * The positions in a timeline's status are written again when they are this old, or later in a large cluster. The
+ * ledger has the current ones.
+ */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;

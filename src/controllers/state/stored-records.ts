@@ -27,19 +27,23 @@ import { parseBaseline } from './stored-facts.ts';
 
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
-/** Healthy timelines whose members a restarted operator can derive are stored only up to this number. */
+/** The most healthy timelines that are stored although a restarted operator could derive their members. */
 const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
- * The facts of timelines without an object, in their cluster's `status.records`. That is written at once; the ledger has what does not
- * fit. To save space, most timelines are there only as a *fingerprint* of their name, which the table *claims* when it learns the name.
+ * Stores the facts of timelines that have no object in their cluster's `status.records`. The status is written at once,
+ * and the ledger has what does not fit. To save space, most timelines are stored only under a hash of their name, here
+ * called a *fingerprint*. The table *claims* such an entry when it learns the name.
  */
 export class StoredRecords {
-  /** Timelines that a former operator has named, as `tenant/timeline`. */
+  /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
   readonly names: readonly string[];
-  /** Safekeepers that had timelines for a former operator, until all have sent their lists. */
+  /**
+   * The safekeepers that had timelines according to the previous operator process. Cleared once all safekeepers have
+   * sent their lists.
+   */
   holders: readonly SafekeeperId[];
-  /** By fingerprint, until a list shows which timeline it is. */
+  /** Stored facts by the hash of the timeline's name, until a safekeeper's list shows which timeline that is. */
   private readonly unclaimed = new Map<string, Grouped>();
   private readonly positions = new Map<string, Positions>();
 
@@ -50,7 +54,7 @@ export class StoredRecords {
       for (let at = 0; at < group.timelines.length; at += FINGERPRINT_LENGTH)
         this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
     }
-    // All that earlier versions stored. It may name timelines that were deleted long ago.
+    // Earlier releases stored only `baselines`. That list may name timelines that were deleted long ago.
     for (const [key = '', startLsn = '', commitLsn = ''] of baselines.map((entry) => entry.split(' '))) {
       this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline({ startLsn, commitLsn }, []) });
     }
@@ -65,7 +69,7 @@ export class StoredRecords {
     ]);
   }
 
-  /** Timelines of which there is only the fingerprint so far, without deleted ones. */
+  /** The number of timelines that are known only by the hash of their name so far. Deleted ones are not counted. */
   get unclaimedCount(): number {
     return [...this.unclaimed.values()].filter(({ memberFacts }) => memberFacts.deletedOn.length === 0).length;
   }
@@ -74,7 +78,7 @@ export class StoredRecords {
     return this.unclaimed.size > 0 && this.unclaimed.has(fingerprint(key));
   }
 
-  /** Hands over what was stored of a timeline. */
+  /** Returns what was stored of a timeline, and forgets it here. */
   claim(key: string): Partial<Facts> {
     const print = this.unclaimed.size === 0 ? '' : fingerprint(key);
     const [grouped, positions] = [this.unclaimed.get(print), this.positions.get(key)];
@@ -83,13 +87,16 @@ export class StoredRecords {
     return { ...grouped, ...(positions === undefined ? {} : { positions }) };
   }
 
-  /** Call it when every safekeeper has sent its list. */
+  /** Drops the entries that no timeline has claimed. Call it when every safekeeper has sent its list. */
   dropUnclaimed(): void {
     this.unclaimed.clear();
     this.holders = [];
   }
 
-  /** Timelines in trouble come first. `cluster` are the ids of all safekeepers. */
+  /**
+   * Builds the status fields that store the timelines. If not all fit, those with a problem come first. `cluster` has
+   * the ids of all safekeepers.
+   */
   write(
     records: Iterable<TimelineRecord>,
     cluster: readonly SafekeeperId[],
@@ -142,10 +149,10 @@ export class StoredRecords {
   }
 }
 
-/** Timelines with equal facts share one entry, within the bounds of the status. */
+/** Groups timelines with equal facts into one entry, within the size limits of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
-  /** In a mass loss thousands of timelines have the same entry. */
+  /** Caches each entry's key, because in a mass loss thousands of timelines have the same entry. */
   private readonly keysOf = memoized((_memberFacts: MemberFacts) => new Map<string, string>());
   private count = 0;
 
@@ -153,7 +160,7 @@ class Groups {
     return this.count >= bounds.recordCountMax;
   }
 
-  /** Returns whether it fits. */
+  /** Adds a timeline, and returns whether there was room for it. */
   add({ memberFacts, losses }: Grouped, print?: string): boolean {
     const [keys, lost] = [this.keysOf(memberFacts), lossesKey(losses)];
     const key = keys.get(lost) ?? JSON.stringify(groupEntry(memberFacts, losses));
@@ -167,7 +174,7 @@ class Groups {
     return true;
   }
 
-  /** In the same order for every operator. */
+  /** The entries, sorted so that every operator writes them in the same order. */
   entries(): RecordGroup[] {
     const sorted = [...this.byFacts].sort(([a], [b]) => (a < b ? -1 : 1));
     return sorted.map(([facts, prints]) => ({
@@ -190,7 +197,7 @@ function isDerivable(
   return replaced.length === 0 && (members.length + membersWhenWhole.length === 0 || isWholeCluster);
 }
 
-/** 48 bits: a timeline is taken for one of 20,000 others once in 14 billion. */
+/** A 48-bit hash of the timeline's name. The chance that it equals one of 20,000 others is one in 14 billion. */
 function fingerprint(key: string): string {
   return hash('sha256', key, 'base64url').slice(0, FINGERPRINT_LENGTH);
 }

@@ -23,17 +23,18 @@ import { factsOf } from './stored-facts.ts';
 
 /** Timelines whose verdicts a scan has voided. A *verdict* is the result of a timeline's last reconcile. */
 export interface Invalidated {
-  /** A list contradicts the verdict, so a replica may be lost. */
+  /** Timelines whose verdict a safekeeper's list contradicts, so that a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
-  /** Contradicted by an earlier scan, and not read since. */
+  /** Timelines that an earlier scan has contradicted, and that have not been read since. */
   readonly stillContradicted: readonly TimelineRecord[];
-  /** They are on a safekeeper with a new process, whose files may have changed. */
+  /** Timelines on a safekeeper that has restarted, and whose files may therefore have changed. */
   readonly restarted: readonly TimelineRecord[];
 }
 
 /**
- * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. The ledger and the statuses only store
- * these facts, and are read once. It lives as long as the SafekeeperCluster, whatever problems that has meanwhile.
+ * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. The ledger and the statuses
+ * only store these facts, and are read once, at the start. The table lives as long as the SafekeeperCluster, even while
+ * that is unusable.
  */
 export class TimelineTable {
   /** UID of the SafekeeperCluster: a later object may have the same name. */
@@ -43,7 +44,7 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
-  /** Safekeepers that have lost a replica since the last moment without a loss. */
+  /** Safekeepers that have lost a replica since the cluster last had all its replicas. */
   private readonly losers = new Set<SafekeeperId>();
   private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
   /** Timelines that have changed since the ledger last asked. */
@@ -87,7 +88,7 @@ export class TimelineTable {
     return this.changeCount;
   }
 
-  /** Timelines that lack a replica. */
+  /** The number of timelines that lack a replica. */
   get lossCount(): number {
     return this.withLosses.size;
   }
@@ -120,7 +121,10 @@ export class TimelineTable {
     return this.emptied.count;
   }
 
-  /** Timelines, at least, that are not in the table because no safekeeper has sent this operator a list. */
+  /**
+   * A lower bound on the timelines that are missing from the table because no safekeeper has sent this operator process
+   * a list yet.
+   */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
     return views.some(({ timelines }) => timelines !== undefined)
@@ -188,7 +192,7 @@ export class TimelineTable {
     else if (known?.delete(record) === true && known.size === 0) this.branchFactsByTenant.delete(tenantId);
   }
 
-  /** Takes an entry of the ledger, before the first scan. */
+  /** Adds an entry of the ledger to the table, before the first scan. */
   inherit(key: string, entry: LedgerEntry): void {
     const id = parseTimelineKey(key);
     if (id === undefined) return;
@@ -196,7 +200,10 @@ export class TimelineTable {
     if (!isWithheld) this.add(id, true).inherit(entry);
   }
 
-  /** Unconfirmed entries count after all, unless the last operator's timelines are all there without them: one of them may be lost. */
+  /**
+   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, because one of them may be lost. That is
+   * skipped if `isSurplus` finds that the last operator's count is reached without them.
+   */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
     if (gap === undefined || gap.unconfirmed.size === 0) return;
@@ -205,7 +212,10 @@ export class TimelineTable {
     for (const id of [...gap.unconfirmed.keys()].flatMap((key) => parseTimelineKey(key) ?? [])) this.add(id);
   }
 
-  /** Call it when every safekeeper has sent its list. What is still unconfirmed was deleted during the gap. */
+  /**
+   * Drops the ledger entries that are still unconfirmed, because their timelines were deleted while the ledger was not
+   * kept. Call it when every safekeeper has sent its list.
+   */
   private closeGap(): void {
     if (this.gap === undefined) return;
     this.forgotten = [...this.gap.unconfirmed.keys()];
@@ -213,7 +223,7 @@ export class TimelineTable {
     this.gap = undefined;
   }
 
-  /** Timelines that were dropped from the ledger after a gap. Each is returned once. */
+  /** The timelines that `closeGap` has dropped from the ledger. Each is returned once. */
   takeForgotten(): readonly string[] {
     const { forgotten } = this;
     this.forgotten = [];
@@ -226,7 +236,7 @@ export class TimelineTable {
     return record?.wasSeen === true ? record : this.gap?.unconfirmed.get(key);
   }
 
-  /** The timelines that have such an entry. */
+  /** The timelines for which {@link entryOf} returns an entry. */
   *entryKeys(): Generator<string> {
     for (const [key, { wasSeen }] of this.records) if (wasSeen) yield key;
     yield* this.gap?.unconfirmed.keys() ?? [];
@@ -242,7 +252,10 @@ export class TimelineTable {
     this.problem = problem;
   }
 
-  /** Makes the object show the timeline. Its status counts only while we have not read the timeline ourselves. */
+  /**
+   * Links the object to the timeline. The facts in its status are adopted only if this operator has not read the
+   * timeline yet.
+   */
   bind(record: TimelineRecord, object: SafekeeperTimeline): void {
     const { uid, name } = object.metadata;
     if (record.object?.uid === uid) return;
@@ -253,18 +266,19 @@ export class TimelineTable {
     record.showBy({ uid, name, isStored: facts !== undefined });
   }
 
-  /** The timeline's object was deleted. That gives it up if no safekeeper has it. */
+  /** Handles the deletion of the timeline's object. If no safekeeper has the timeline, the operator forgets it. */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
-    // Its facts would be missed when a compute begins it again, and passes these branch points.
+    // Keep a timeline whose branches may be lost. Its facts are needed if a compute begins it again, and writes past
+    // those branch points.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // A safekeeper that the timeline has left may never respond again.
+    // Do not wait for a safekeeper that was replaced in this timeline, because it may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }
@@ -274,7 +288,10 @@ export class TimelineTable {
     return [...this.lastScan.views.values()].filter(({ timelines }) => timelines?.has(name.key) === true);
   }
 
-  /** Takes a scan. `expected` are the safekeepers that should respond; none while some are unknown. */
+  /**
+   * Applies a scan to the table. `expected` has the safekeepers that should respond, and is empty while some are
+   * unknown.
+   */
   // oxlint-disable-next-line complexity
   follow(
     now: Inventory,
@@ -283,16 +300,17 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // Before the lists, whose new timelines could make up for lost ones.
+    // Compare the counts before the lists are added, because new timelines in them could make up for lost ones.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     const isSame = ({ id, state, timelines }: SafekeeperView) =>
       before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-    // A verdict is compared once with the lists that were read after it.
+    // Compare each verdict only once with the lists that were read after it, unless the lists have changed.
     const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
     const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
-    // A new timeline may have been created with one of them.
+    // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
+    // member.
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
       const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;
@@ -316,7 +334,8 @@ export class TimelineTable {
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
     const stillContradicted: TimelineRecord[] = [];
-    // Every listed timeline is in the table by now, so the other lists need no lookup.
+    // Only a list that is shorter than the table can lack a timeline, because every listed timeline is in the table by
+    // now.
     const incomplete = reachable.filter(({ timelines }) => timelines?.size !== this.records.size);
     for (const record of this.records.values()) {
       const isUnlisted = (id: SafekeeperId) =>
@@ -372,7 +391,10 @@ export class TimelineTable {
     }
   }
 
-  /** Whether the safekeeper's current process has shown all its replicas, with their history, and each compute streams to it. */
+  /**
+   * Whether the safekeeper's current process has shown that it has all its replicas intact, and each compute streams to
+   * it.
+   */
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
     for (const record of this.records.values()) {
@@ -383,7 +405,7 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // A rescue replaces also a sound replica, if remote storage has more.
+      // Even a sound replica may be awaiting a restart: a rescue replaces it if remote storage has more WAL.
       if (verdict.repair === id) return false;
     }
     return true;
@@ -422,7 +444,7 @@ function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): F
   const base = other.replaced.length > stored.replaced.length ? other : stored;
   return {
     memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
-    // They show what the hollow replicas lack.
+    // If the cluster's status knows of hollow replicas, keep its positions, because they show what those replicas lack.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

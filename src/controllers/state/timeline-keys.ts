@@ -13,7 +13,7 @@ export const TIMELINE_INDEXES = {
 
 export type TimelineStore = Pick<Store<SafekeeperTimeline, keyof typeof TIMELINE_INDEXES>, 'byIndex'>;
 
-/** `name` is `tenant/timeline`. */
+/** The key under which a timeline is queued. `name` is `tenant/timeline`. */
 export function timelineKey(cluster: ObjectKey, name: string): ObjectKey {
   return `${cluster}/${name}` as ObjectKey;
 }

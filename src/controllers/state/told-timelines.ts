@@ -10,7 +10,8 @@ import type { TimelineTable } from './table.ts';
 /**
  * The timelines that the roster names for `restore`. The ledger has all of them, so in a large cluster the roster names
  * only the urgent ones: those that a person has decided on, then those that lack a replica, then deleted ones. The
- * positions in `kept` stay while the WAL has only grown, or every commit would rewrite the status and all pods.
+ * positions in `kept` are reused while the WAL has only grown. Otherwise every commit would rewrite the status and all
+ * pods.
  */
 export function toldTimelines(
   table: TimelineTable,

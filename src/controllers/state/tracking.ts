@@ -33,7 +33,7 @@ interface KnownPlacement {
 }
 
 /**
- * The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the
+ * The work in progress on one timeline. Losing it costs time, but never safety, because all that safety needs is in the
  * `TimelineRecord`. Other code gets it read-only.
  */
 export class Tracking {
@@ -58,7 +58,7 @@ export class Tracking {
   ended: readonly HistoryEntry[] = [];
   /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
-  /** The configuration for the seeds of a rescue. */
+  /** The storage controller's last answer on the membership configuration that a rescue's seeds need. */
   placement: KnownPlacement | undefined;
   /** The last answers of `withPageserverCommits`, each of which has cost dozens of requests. */
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
@@ -71,7 +71,10 @@ export class Tracking {
     this.fence = rememberedFence(status);
   }
 
-  /** Adds a round of reads. `knownSinceMs` may return a better time since which a safekeeper has given its response. */
+  /**
+   * Adds one read of the replicas. `knownSinceMs` may return a more exact time since which a safekeeper has given its
+   * response.
+   */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
     this.memory = remember(this.memory, observation, nowMs);
@@ -118,7 +121,9 @@ export class Tracking {
     if (this.failed !== undefined) this.failed = { ...this.failed, nextAttemptAtMs: nowMs };
   }
 
-  /** Every member has its replica: the next loss begins afresh. */
+  /**
+   * Forgets the failed attempts and the fence once every member has its replica, so that the next loss begins afresh.
+   */
   settle(): void {
     if (this.task !== undefined) return;
     this.failed = undefined;
@@ -159,12 +164,13 @@ export class Tracking {
 }
 
 /**
- * The most trackings; each takes a few KiB. Further timelines in trouble are counted and reported, and worked on when a
- * tracking is free.
+ * The most timelines that have a `Tracking`, each of which takes a few KiB. Further timelines with a problem are
+ * counted and reported, and worked on when a tracking is free.
  */
 const COUNT_MAX = 25_000;
 /**
- * With more timelines in trouble than this, the cluster reports one mass loss, because nobody would read about each.
+ * If more timelines than this have a problem, the cluster reports one *mass loss*, because nobody would read a report
+ * on each.
  */
 const ITEMIZED_COUNT_MAX = 500;
 
@@ -186,14 +192,14 @@ export class Trackings {
     return this.all.size > COUNT_MAX / 2;
   }
 
-  /** Whether so many are in trouble that the cluster reports routine recoveries as one loss. */
+  /** Whether so many timelines have a problem that the cluster reports their routine recoveries as one loss. */
   get isMassLoss(): boolean {
     return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
   }
 
   /**
-   * Detects a mass loss from the safekeepers' lists, before any timeline is read. It counts as one until its recoveries
-   * have ended.
+   * Detects a mass loss from the safekeepers' lists, before any timeline is read. The mass loss lasts until its
+   * recoveries have ended.
    */
   followScan(suspected: readonly TimelineRecord[], areRecoveriesBusy: boolean): void {
     const count = this.all.size + suspected.filter((record) => !this.all.has(record)).length;
@@ -214,7 +220,7 @@ export class Trackings {
     return tracking;
   }
 
-  /** Cancels its recovery, if one is running. */
+  /** Drops the timeline's tracking, and cancels its recovery if one is running. */
   end(record: TimelineRecord, why: string): void {
     this.all.get(record)?.task?.cancel(new Failure('ResourceGone', why));
     this.all.delete(record);

@@ -68,7 +68,10 @@ export class ClusterConnection implements AsyncDisposable {
     this.storageController = this.toStorageController;
   }
 
-  /** Reads what the settings refer to; {@link apply} puts it to use. Throws when the API server is unreachable. */
+  /**
+   * Reads the Secrets and ConfigMaps that the settings refer to; {@link apply} puts the result to use. Throws when the
+   * API server is unreachable.
+   */
   async read(settings: CredentialSettings, signal: AbortSignal): Promise<Readiness> {
     const { client, cluster, log, clock } = this.options;
     const known = sameReferences(this.applied?.settings, settings) ? this.applied?.credentials : undefined;
@@ -89,7 +92,7 @@ export class ClusterConnection implements AsyncDisposable {
     }
   }
 
-  /** Uses these from the next request on. Running requests are not affected. */
+  /** Uses these settings and credentials from the next request on. Running requests are not affected. */
   apply(settings: ConnectionSettings, credentials: Credentials): void {
     const before = this.applied;
     this.applied = { settings, credentials };
@@ -118,7 +121,7 @@ export class ClusterConnection implements AsyncDisposable {
     return this.closing.signal;
   }
 
-  /** Sends and reads nothing more. */
+  /** Closes the connections, so that no further request is sent. */
   close(): void {
     this.closing.abort();
     this.toSafekeepers.close();
@@ -154,7 +157,10 @@ export class ClusterConnection implements AsyncDisposable {
     return this.options.clock.monotonicMs() - this.readAtMs;
   }
 
-  /** Shared by all simultaneous callers. Never throws: the cluster's next reconcile reports problems. */
+  /**
+   * Reads the credentials again. Simultaneous callers share one read. It never throws, because the cluster's next
+   * reconcile reports any problem.
+   */
   private readAgain(): Promise<void> {
     this.reading ??= this.readAndApply()
       .catch(() => undefined)
@@ -173,7 +179,10 @@ export class ClusterConnection implements AsyncDisposable {
 }
 
 const PROBE_CONNECTIONS = 8;
-/** More connections than concurrent migrations, each of which may hold one for a minute. */
+/**
+ * The most connections to the storage controller. That is more than the number of concurrent migrations, each of which
+ * may hold a connection for a minute.
+ */
 const CONTROLLER_CONNECTIONS = 12;
 
 function sameReferences(a: CredentialSettings | undefined, b: CredentialSettings): boolean {

@@ -16,7 +16,7 @@ export interface Credentials {
   readonly storageControllerToken: string | undefined;
   readonly pageserverToken: string | undefined;
   readonly tls: ClientTls;
-  /** Versions of the objects that these were read from. */
+  /** The versions of the Secrets and ConfigMaps that the credentials were read from. */
   readonly versions: string;
 }
 
@@ -178,7 +178,7 @@ function textOf(reference: Reference | undefined, objects: ReadonlyMap<string, R
   );
 }
 
-/** Errors of parsers are not passed on, because they may quote their input. */
+/** Parses the tokens and certificates. The parsers' own errors are not passed on, because they may quote a secret. */
 function parse(
   references: Partial<Record<Slot, Reference>>,
   text: (slot: Slot) => string | undefined,

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import type { Advice } from '../../../domain/advice.ts';
 
-/** For a safekeeper that refuses the operator's credentials. */
+/** The advice for a safekeeper that refuses the operator's credentials. */
 export function adviseCredentials({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): Advice {
   return tokenSecretRef === undefined
     ? { text: 'Set spec.auth.tokenSecretRef of the cluster' }
@@ -10,7 +10,7 @@ export function adviseCredentials({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSe
       };
 }
 
-/** Why an id must not be used. */
+/** Why the responses for a safekeeper id must not be used. */
 export interface IdConflict {
   readonly problem: string;
   /** The id may still be in use at the address of the safekeeper's last pod. */

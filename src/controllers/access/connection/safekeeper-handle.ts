@@ -17,7 +17,7 @@ export interface SafekeeperHandle extends SafekeeperAccess {
   readonly peerUrl: string;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
-  /** Whether anything responds at `url`; decided quickly, for safekeepers that should be unreachable. */
+  /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;
   /** Free space on its disk. */
   readonly space: DiskSpace;
@@ -34,8 +34,8 @@ export function connectSafekeeper(address: SafekeeperAddress, http: HttpSender, 
 }
 
 /**
- * The handle of a safekeeper without a pod: every request fails. The safekeeper is still a member of its timelines, but
- * its old address may belong to another one by now.
+ * The handle of a safekeeper without a pod, on which every request fails. The safekeeper is still a member of its
+ * timelines, but its old address may belong to another safekeeper by now.
  */
 export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingClock): SafekeeperHandle {
   const fail = () => Promise.reject(new Failure('Unreachable', `no pod responds as safekeeper ${id}`));
@@ -78,7 +78,10 @@ const PRESENCE_TIMEOUT_MS = 1_000;
 /** Whether a safekeeper responds at all, and when it was asked. */
 export type Presence = Omit<Reading, 'id'>;
 
-/** Asks for its id, which needs no token. Any response, even a refusal, shows that a process runs there. */
+/**
+ * Checks whether a process runs at the address, by asking for the safekeeper's id, which needs no token. Any response
+ * counts, even a refusal.
+ */
 export async function readPresence(
   client: Pick<SafekeeperClient, 'nodeStatus' | 'url'>,
   clock: Pick<Clock, 'monotonicMs'>,

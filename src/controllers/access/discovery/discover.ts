@@ -37,7 +37,7 @@ export class PodSearch {
   readonly settings: PodDiscovery;
   private readonly options: PodSearchOptions;
   private readonly directory: PodDirectory;
-  /** The last list; undefined when there was none yet. */
+  /** The last list of pods; undefined before the first. */
   pods: readonly SafekeeperPod[] | undefined;
   /** Why the last search had to use an earlier list of pods, if a person has to solve that. */
   problem: string | undefined;
@@ -101,8 +101,8 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * Safekeepers that a former operator found. After a change of the spec their ids remain, unless the selector now excludes their
- * pods. Throws when the API server is unreachable.
+ * The safekeepers that the previous operator process found. After a change of the spec their ids stay valid, unless the
+ * selector now excludes their pods. Throws when the API server is unreachable.
  */
 export async function foundBefore(
   client: Pick<KubeClient, 'list'>,
@@ -132,8 +132,8 @@ function podsOfIdentities({ status }: SafekeeperCluster): Array<[SafekeeperId, s
 }
 
 /**
- * Undefined if the pod does not exist, or if listing is forbidden. The search that follows reports the missing
- * permission.
+ * Reads one pod. Undefined if it does not exist, or if listing pods is forbidden. The search that follows reports the
+ * missing permission.
  */
 async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name: string, signal: AbortSignal) {
   try {
@@ -182,8 +182,8 @@ async function podsAt(
 }
 
 /**
- * Whether the pod's IP address certainly belongs to it. A pod that has ended, or whose node is lost, no longer has its
- * address. A pod with `hostNetwork` shares it with other processes.
+ * Whether the pod's IP address certainly belongs to it alone. A pod that has ended, or whose node is lost, no longer
+ * has its address. A pod with `hostNetwork` shares its address with other processes.
  */
 function hasAddress({ metadata, spec, status }: Pod): boolean {
   const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');

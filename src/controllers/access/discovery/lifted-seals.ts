@@ -6,7 +6,9 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 // annotates the pod.
 
 export interface Lifted {
-  /** When the `restore` that reported the seals ended. A later run in the same pod may have sealed them again. */
+  /**
+   * When the `restore` that reported the seals ended. A later run in the same pod may have sealed the timelines again.
+   */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 
-/** After this time a restart is an incident like any other absence. */
+/** After this time, a planned restart is reported as an incident, like any other absence. */
 const RESTART_MS = 120_000;
 
 interface Planned {
@@ -24,7 +24,10 @@ export class PlannedRestarts {
     return this.last?.isDue() === false ? this.last.id : undefined;
   }
 
-  /** Like `current`, but only until the new pod has been ready. A later absence is not planned. */
+  /**
+   * Like `current`, but only until the new pod has been ready once. If the safekeeper is absent again after that, it is
+   * not planned.
+   */
   get away(): SafekeeperId | undefined {
     return this.last?.isBack === false ? this.current : undefined;
   }

@@ -71,7 +71,7 @@ interface Shortfall {
 const ASK_CONCURRENCY = 16;
 /** A safekeeper without timelines is forgotten when its pod has been gone for this long. */
 const FORGET_AFTER_MS = 60 * 60_000;
-/** If no new pod has replaced a deleted one after this time, it was removed on purpose. */
+/** If no new pod has replaced a deleted one after this time, the pod is assumed to have been removed on purpose. */
 const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
@@ -90,7 +90,8 @@ export class PodDirectory {
   private shortfall: Shortfall | undefined;
 
   /**
-   * `known` are safekeepers found by a former operator or spec. The address is undefined when it is no longer valid.
+   * `known` has the safekeepers that the previous operator process found, or that were found under an earlier spec. An
+   * address is undefined if it is no longer valid.
    */
   constructor(probes: PodProbes, known: ReadonlyMap<SafekeeperId, Place | undefined>) {
     this.probes = probes;
@@ -186,7 +187,10 @@ export class PodDirectory {
       .map((pod) => ({ pod, problem: 'it was deleted before it reported its id' }));
   }
 
-  /** A known safekeeper keeps its pod's address without another request, as long as the pod is the same. */
+  /**
+   * Asks each pod for its safekeeper's id. A known safekeeper is not asked again as long as its pod and address are the
+   * same.
+   */
   private async identify(pods: readonly SafekeeperPod[], signal: AbortSignal) {
     const settled = new Map([...this.homes].map(([id, { url, podUid }]) => [`${podUid} ${url}`, id]));
     const claims: Claim[] = [];
@@ -210,7 +214,7 @@ export class PodDirectory {
     return { claims, unreachable: unreachable.sort((a, b) => (a.pod < b.pod ? -1 : 1)) };
   }
 
-  /** The old address, if the former process may still be there. */
+  /** The safekeeper's old address, if its previous process may still be running there. */
   private async formerAddress(
     { id, pod }: Claim,
     home: KnownPlace | undefined,
@@ -222,7 +226,8 @@ export class PodDirectory {
     if (home.podUid === pod.uid) return undefined;
     // Another pod at the old address that claims the same id is already a conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // Another pod has the old address and does not respond yet. If the old pod is unknown, it may be the same one.
+    // Another pod has the old address and does not respond yet. If the old pod's UID is unknown, this may be the old
+    // pod itself.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();
@@ -231,8 +236,8 @@ export class PodDirectory {
   }
 
   /**
-   * Whether the old address now belongs only to other pods. False if the former pod's UID is unknown, because any pod
-   * may be that one.
+   * Whether the old address now belongs only to other pods. False if the old pod's UID is unknown, because any pod
+   * could then be the old one.
    */
   private async belongsToAnother({ url, podUid }: KnownPlace, signal: AbortSignal): Promise<boolean> {
     if (podUid === undefined) return false;
@@ -242,8 +247,8 @@ export class PodDirectory {
   }
 
   /**
-   * Adds safekeepers whose id a person has stated in an annotation. That never overrules a response, and each scan
-   * checks the id at the address.
+   * Adds safekeepers whose id a person has stated in an annotation. An annotation never overrules the id that a
+   * safekeeper reports, and each scan checks the id at the address.
    */
   private noteStated(silent: readonly SafekeeperPod[]): void {
     for (const { statedId, url = '', uid } of silent) {
@@ -267,7 +272,7 @@ export class PodDirectory {
   }
 }
 
-/** Claims of an id are sorted by pod name, so that messages do not change. */
+/** Groups the pods by the id that they report. Each group is sorted by pod name, so that messages do not change. */
 function groupById(claims: readonly Claim[]): Map<SafekeeperId, Claim[]> {
   const groups = new Map<SafekeeperId, Claim[]>();
   for (const claim of [...claims].sort((a, b) => (a.pod.name < b.pod.name ? -1 : 1))) {

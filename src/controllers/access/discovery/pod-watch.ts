@@ -20,8 +20,8 @@ export interface PodRun {
 }
 
 /**
- * `Ended`: a run has ended. `Ready`: a pod has become ready, or stopped being ready. `Other`: rosters or findings may
- * change. `Minor`: anything else, such as a label.
+ * `Ended`: a run of the safekeeper's container has ended. `Ready`: a pod has become ready, or stopped being ready.
+ * `Other`: rosters or findings may change. `Minor`: anything else, such as a label.
  */
 export type PodChange = 'Ended' | 'Ready' | 'Other' | 'Minor';
 
@@ -77,7 +77,7 @@ export class PodWatch {
     return [...this.scanned].flatMap(([id, run]) => (before.has(id) && isOther(id, run) ? [id] : []));
   }
 
-  /** Watches these pods instead of any others, until `closed`. */
+  /** Watches the pods of this selector until `closed` is aborted. A watch for another selector is stopped. */
   watch(namespace: string, of: PodSelector | undefined, options: PodWatchOptions, closed: AbortSignal): void {
     const selector = of === undefined ? undefined : formatSelector(of);
     if (selector === this.watching?.selector) return;

@@ -29,7 +29,10 @@ export interface SafekeeperPod {
   /** The safekeeper's id, if a person has stated it in an annotation. */
   readonly statedId?: number | undefined;
   readonly hasRestore?: boolean;
-  /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
+  /**
+   * What the pod's `restore` container reports as sealed. The safekeeper's API cannot tell a seal from a missing
+   * replica.
+   */
   readonly sealed?: RestoreReport['sealed'];
   /** Where its seals can be lifted, if it has any. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
@@ -113,7 +116,7 @@ function sealsOf(pod: Pod): Pick<SafekeeperPod, 'sealed' | 'sealsAt' | 'lifted'>
   return { sealed, sealsAt: { container: container.name, dataDirectory }, lifted: liftedIn(pod, sealed?.timelines) };
 }
 
-/** RFC 3339 times in UTC sort as text. */
+/** The pod's creation time. It is an RFC 3339 time in UTC, so it can be compared as text. */
 function createdAt({ metadata }: Pod): string {
   return metadata.creationTimestamp ?? '';
 }

@@ -12,15 +12,15 @@ export class EmptiedCluster {
   /** Number of timelines in each safekeeper's last list; undefined once the new lists have been judged. */
   private listedBefore: ReadonlyMap<SafekeeperId, number> | undefined;
 
-  /** `count` is what a former operator found. */
+  /** `count` is the number of missing timelines that the previous operator process found. */
   constructor(count: number, listedBefore: ReadonlyMap<SafekeeperId, number>) {
     this.count = count;
     this.listedBefore = listedBefore;
   }
 
   /**
-   * Judges a scan. `expected` are the safekeepers that should respond; none while some are unknown. `namedCount`
-   * timelines are known by name, and report their own loss.
+   * Judges a scan. `expected` has the safekeepers that should respond, and is empty while some are unknown.
+   * `namedCount` is the number of timelines that are known by name, each of which reports its own loss.
    */
   follow(
     { views }: Pick<Inventory, 'views'>,
@@ -37,7 +37,8 @@ export class EmptiedCluster {
     }
     // If the storage controller lists the timelines, they are known by name, and each raises an alarm of its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // The alarm ends only when as many timelines are back. Fewer may be empty ones that computes have created again.
+    // The alarm ends only when as many timelines are back as were missing. Fewer may be empty ones that computes have
+    // created again.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

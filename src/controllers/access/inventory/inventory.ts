@@ -13,7 +13,7 @@ export interface SafekeeperView {
   readonly url: string;
   readonly state:
     | { readonly kind: 'Reachable' }
-    /** `hasTimedOut` means that the request took long to fail, as every other request would. */
+    /** `hasTimedOut` means that the request took long to fail, so that further requests would be slow too. */
     | {
         readonly kind: 'Unreachable';
         readonly problem: string;
@@ -26,7 +26,7 @@ export interface SafekeeperView {
      */
     | ({ readonly kind: 'IdConflict' } & IdConflict)
     | { readonly kind: 'Refused'; readonly problem: string };
-  /** By `tenant/timeline`; undefined until its first list. */
+  /** The safekeeper's timelines, by `tenant/timeline`; undefined until it has sent its first list. */
   readonly timelines: ReadonlyMap<string, TimelineName> | undefined;
   readonly lastSeenMs: number | undefined;
   /** Start of its process, if it has reported one. */
@@ -49,8 +49,8 @@ export interface Inventory {
 export const EMPTY_INVENTORY: Inventory = { views: new Map(), startedMs: 0 };
 
 /**
- * A request that fails after this long counts as timed out. A safekeeper that runs responds sooner, and so does a
- * closed port.
+ * A request that fails only after this long counts as timed out. Both a running safekeeper and a closed port answer
+ * sooner.
  */
 const SILENCE_MS = 1_000;
 
@@ -60,8 +60,8 @@ export interface ScanContext {
 }
 
 /**
- * Reads id and list of each safekeeper, all at once. A failed list is unknown, never empty. `disputed` are ids that
- * others claim as well, with the reason.
+ * Reads the id and the list of timelines of all safekeepers, in parallel. If a list cannot be read, it counts as
+ * unknown, never as empty. `disputed` has the ids that several addresses claim, each with the reason.
  */
 export async function scanCluster(
   safekeepers: Iterable<SafekeeperHandle>,
@@ -167,7 +167,10 @@ async function listTimelines(
   return isSame && known?.size === list.length ? known : names.toMap(list, known);
 }
 
-/** `changed`: safekeepers whose earlier reads are out of date. `restarted`: those of them that have a new process. */
+/**
+ * Compares two scans. `changed` has the safekeepers whose earlier reads are out of date, and `restarted` those of them
+ * that have a new process.
+ */
 export function compareScans(
   before: Inventory,
   now: Inventory,

@@ -1,5 +1,6 @@
-// The `checkpoint_timeout` that forces an upload: a second and a millisecond, which no person chooses. Its nanoseconds say what the
-// tenant had before, so that any operator can put that back, also when the rescue's object is gone.
+// Matches the `checkpoint_timeout` that forces an upload: a second and a millisecond, which no person would choose. Its
+// micro- and nanoseconds encode the tenant's previous value, so that any operator can put that back, even if the
+// rescue's object is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
 const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;
@@ -9,14 +10,17 @@ export function isForced(setting: string): boolean {
   return FORCED.test(setting);
 }
 
-/** `own` is empty for a tenant without a value. One that is no whole number of seconds, or above 11 days, is not noted. */
+/**
+ * The forced value that encodes the tenant's value `own`, which is empty if the tenant has none. A value that is not a
+ * whole number of seconds, or is above 11 days, is not encoded.
+ */
 export function forcedInPlaceOf(own: string): string {
   const noted = own === '' ? 1 : secondsOf(own) + 2;
   const parts = noted <= NANOSECONDS_MAX ? [`${Math.floor(noted / 1_000)}us`, `${noted % 1_000}ns`] : [];
   return ['1s 1ms', ...parts.filter((part) => !part.startsWith('0'))].join(' ');
 }
 
-/** The tenant's own value; undefined if the setting does not say it. */
+/** Decodes the tenant's own value from a forced one; undefined if none is encoded. */
 export function replacedBy(setting: string): string | undefined {
   const [, micro = 0, nano = 0] = FORCED.exec(setting) ?? [];
   const seconds = Number(micro) * 1_000 + Number(nano) - 2;

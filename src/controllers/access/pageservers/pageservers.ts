@@ -20,7 +20,10 @@ export interface PageserversOptions
   readonly namespace: string;
 }
 
-/** The pageservers of a cluster, as its spec names them. They are read from the start until it is disposed. */
+/**
+ * The pageservers of a cluster, as its spec names them. They are read in the background from construction until this
+ * object is disposed.
+ */
 export class Pageservers implements Disposable {
   readonly directory: ShardDirectory;
   readonly positions: Positions;
@@ -39,7 +42,7 @@ export class Pageservers implements Disposable {
       url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
     this.directory = directory;
     this.uploads = new Uploads({ directory, controller, clock });
-    // An earlier operator may have left a setting changed.
+    // Check each tenant that is found, because an earlier operator may have left its `checkpoint_timeout` forced.
     this.positions = new Positions({ ...options, directory, closed, onFound: (tenant) => this.uploads.watch(tenant) });
     void this.positions.run();
     void this.uploads.resetLeftSettings(closed);

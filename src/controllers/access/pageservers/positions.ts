@@ -10,13 +10,13 @@ import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 
 export interface PositionsOptions {
   readonly directory: ShardDirectory;
-  /** Those of the cluster's timelines. */
+  /** The tenants of the cluster's timelines. */
   readonly tenants: () => Iterable<TenantId>;
-  /** Called when a timeline's position is another than before. */
+  /** Called when the pageserver's position in a timeline has changed. */
   readonly onMoved: (key: string, position: Ingested) => void;
   /** The end of the commits that intact replicas offer the pageserver. */
   readonly offeredLsn?: (key: string) => Lsn | undefined;
-  /** Whether the last operator has reported a pageserver that takes no WAL. */
+  /** Whether the previous operator process reported a pageserver that reads no WAL. */
   readonly wasStuck?: boolean;
   /** Called when a tenant was read for the first time. */
   readonly onFound: (tenant: TenantId) => void;
@@ -24,35 +24,39 @@ export interface PositionsOptions {
   readonly closed: AbortSignal;
 }
 
-/** What the pageservers have last said of a timeline. */
+/** What the pageservers last reported about a timeline. */
 export interface PageserverReading {
   readonly answer: PageserverAnswer;
   readonly ageMs: number;
-  /** For how long they have said the same position. */
+  /** For how many ms the pageservers have reported the same position. */
   readonly unmovedMs: number;
 }
 
 interface Known extends PageserverPosition {
   readonly movedAtMs: number;
-  /** The first reading of this position at which more WAL was offered. */
+  /**
+   * Monotonic time of the first reading at which the pageserver stood at this position although the replicas had more
+   * WAL.
+   */
   readonly behindSinceMs: number | undefined;
   /**
-   * Why it passes for having the replicas' history: it has just taken WAL, or their WAL was checked at this position.
-   * `Outdated`: the replicas may be others since, so WAL that it has taken by the next reading proves nothing.
+   * Why the pageserver is assumed to have the replicas' history. `Advanced`: it has just read WAL. `Checked`: the
+   * replicas' WAL was checked at this position. `Outdated`: the replicas may have changed since, so WAL that the
+   * pageserver has read by the next reading proves nothing.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
 
 interface TenantReading {
-  /** When it began. */
+  /** Monotonic time at which the reading began. */
   readonly readAtMs: number;
-  /** Of the last reading that succeeded. */
+  /** The timelines of the last reading that succeeded. */
   readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
   readonly family: Family | undefined;
   readonly problem: string | undefined;
 }
 
-/** How a tenant's timelines branch, also those that are archived or not active. */
+/** Which of a tenant's timelines branch off which, including those that are archived or not active. */
 interface Family {
   readonly ancestors: ReadonlyMap<TimelineId, BranchPoint>;
   readonly branches: ReadonlyMap<TimelineId, readonly BranchPoint[]>;
@@ -60,23 +64,32 @@ interface Family {
 
 const SWEEP_INTERVAL_MS = 5 * 60_000;
 const SWEEP_RETRY_MS = 30_000;
-/** Largest share of the time during which a sweep keeps a pageserver busy. */
+/** The largest share of the time during which a *sweep*, a read of all tenants, keeps a pageserver busy. */
 const SWEEP_SHARE_MAX = 1 / 20;
 const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
-/** Longer than a reconcile waits for a member that is unreachable. */
+/** A reading counts as recent for this long, which is longer than a reconcile waits for an unreachable member. */
 const RECENT_MS = 20_000;
-/** Commits can end within a record, for whose rest a pageserver waits. */
+/**
+ * A pageserver counts as behind only if it lacks more WAL than this. The commit position can lie within a record, and
+ * the pageserver then waits for the rest of that record.
+ */
 const BEHIND_BYTES = 1024n * 1024n;
 const STUCK_MS = 4 * 60_000;
 
-/** How far the pageservers have got with each timeline. It is read in the background, so that nobody waits for them. */
+/**
+ * How far the pageservers have read each timeline. The positions are fetched in the background, so that no reconcile
+ * waits for a pageserver.
+ */
 export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
-  /** Tenants that are being read out of turn, with who wants to hear of it by `tenant/timeline`. */
+  /**
+   * Tenants that are being read ahead of the next sweep, each with the callbacks that wait for the result, by
+   * `tenant/timeline`.
+   */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
   private sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -89,7 +102,10 @@ export class Positions {
     this.options = options;
   }
 
-  /** Why replicas are not compared with the pageservers, if that has lasted longer than a restart or a move. */
+  /**
+   * Why replicas cannot be compared with the pageservers, if that has lasted longer than a pageserver's restart or a
+   * tenant's move.
+   */
   get lastingProblem(): string | undefined {
     const [first, ...others] = [...this.missing].filter(([, sinceMs]) => this.lookedAtMs - sinceMs >= LASTING_MS);
     if (first === undefined) return this.options.directory.lastingProblem;
@@ -97,12 +113,15 @@ export class Positions {
     return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
   }
 
-  /** The last operator's report holds until every tenant was read. A timeline that is behind at that read counts as stuck at once. */
+  /**
+   * Whether the previous operator's report of a stuck pageserver still holds. It does until every tenant was read. A
+   * timeline that is behind at that read counts as stuck at once.
+   */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
   }
 
-  /** The timelines of which a pageserver that responds takes no WAL. */
+  /** The timelines whose pageserver responds, but has stopped reading their WAL. */
   *stuck(): Generator<TenantTimelineId> {
     for (const [tenantId, { timelines, readAtMs, problem }] of this.tenants) {
       if (problem !== undefined) continue;
@@ -112,7 +131,10 @@ export class Positions {
     }
   }
 
-  /** The last position that was read, however long ago: what was committed then, a majority must still have. */
+  /**
+   * The pageserver's last known position, however old. That WAL was committed, so a majority of the replicas must still
+   * have it.
+   */
   ingested({ tenantId, timelineId }: TenantTimelineId): PageserverPosition | undefined {
     const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
     return known === 'Inactive' ? undefined : known;
@@ -126,7 +148,10 @@ export class Positions {
     return this.tenants.get(tenantId)?.family?.branches.get(timelineId) ?? [];
   }
 
-  /** The last reading, undefined before the first. A newer one is begun, and `onRead` is called at its end. */
+  /**
+   * Returns the last reading, or undefined before the first. Unless that reading is very recent, this also begins a new
+   * one, and calls `onRead` when it ends.
+   */
   read(timeline: TenantTimelineId, onRead?: () => void): PageserverReading | undefined {
     const nowMs = this.options.clock.monotonicMs();
     const reading = this.tenants.get(timeline.tenantId);
@@ -145,8 +170,8 @@ export class Positions {
   }
 
   /**
-   * Whether the pageserver still stands at `lsn`, where the replicas' WAL was not checked yet. If only a new reading can say that,
-   * one is begun, and `onStill` is called should it find the same position.
+   * Whether the pageserver still stands at `lsn`, and the replicas' WAL was not checked there yet. If the last reading
+   * is too old to tell, this begins a new one, and calls `onStill` if that finds the same position.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -170,7 +195,10 @@ export class Positions {
     return typeof known === 'object' && known.lowestLsn === lsn ? known : undefined;
   }
 
-  /** WAL goes back only while a safekeeper is stopped, so call this when one may have started. */
+  /**
+   * Has all tenants read again soon. Call it when a safekeeper may have started, because its WAL can go back only while
+   * it is stopped.
+   */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
     for (const { timelines } of this.tenants.values())
@@ -206,14 +234,14 @@ export class Positions {
       owedMs = 0;
     }
     this.hasSwept = true;
-    // A pageserver that starts lists its tenants before it serves them.
+    // Retry soon if a tenant could not be read. A pageserver that is starting lists its tenants before it serves them.
     const isAnyUnread = [...this.tenants].some(([id, { problem }]) => problem !== undefined && !this.missing.has(id));
-    // The alarm has to end soon after its cause.
+    // Also read again soon while a pageserver is stuck, so that the alarm ends soon after its cause.
     if (isAnyUnread || this.stuck().next().done !== true)
       this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
   }
 
-  /** Reads the tenants that have turned up. */
+  /** Looks for the tenants that no pageserver had, and reads those that have turned up. */
   private async lookAgain(): Promise<void> {
     const { directory, tenants, closed } = this.options;
     const before = [...this.missing.keys()];
@@ -243,7 +271,7 @@ export class Positions {
     const readNow = async () => {
       using _permit = await this.permits.acquire(closed);
       const last = this.tenants.get(tenantId);
-      // The tenant may have moved.
+      // List the pageservers' shards again, because the tenant may have moved.
       if (last === undefined || last.problem !== undefined) await directory.refresh(closed);
       await this.readTenant(tenantId);
     };
@@ -254,7 +282,7 @@ export class Positions {
     void readNow().then(end, () => undefined);
   }
 
-  /** Never rejects. */
+  /** Reads the positions of all the tenant's timelines. Never rejects. */
   private async readTenant(tenantId: TenantId): Promise<void> {
     const { directory, clock, closed } = this.options;
     const readAtMs = clock.monotonicMs();
@@ -268,7 +296,7 @@ export class Positions {
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
     if (typeof found === 'string') {
-      // As of its end, or a pageserver that times out would never have a recent reading.
+      // Timestamp a failed request at its end. Otherwise every timeout would already be stale.
       const failed = {
         readAtMs: clock.monotonicMs(),
         timelines: before?.timelines ?? new Map(),
@@ -301,7 +329,7 @@ export class Positions {
       const key = formatTenantTimelineId({ tenantId, timelineId });
       const last = before?.timelines.get(timelineId);
       const unmoved = ifUnmoved(last, position);
-      // One shard can stand still while the others go on.
+      // Compare the lowest shard, because one shard can stand still while the others go on.
       const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.lowestLsn + BEHIND_BYTES;
       const { behindSinceMs = this.mayStillBeStuck ? readAtMs - STUCK_MS : readAtMs } =
         typeof last === 'object' && last.lowestLsn === position.lowestLsn ? last : {};
@@ -327,7 +355,11 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): K
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
 }
 
-/** A crash can take the pageserver back to the position of the last reading, and leave only a branch that begins after it. Other replicas need a new check. */
+/**
+ * Whether the timeline should be compared with the pageserver again: the position has moved, the replicas may have
+ * changed, or the number of branches has. A crash can take the pageserver back to the position of the last reading, so
+ * that only a new branch shows that it had advanced.
+ */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;
 }
@@ -338,12 +370,12 @@ function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineI
   return timelines;
 }
 
-/** A pageserver from before archiving responds 404. */
+/** Ignores the 404 with which a pageserver responds if its Neon is too old to archive timelines. */
 function ignoreMissingRoute(error: unknown): undefined {
   if (!(error instanceof Failure) || error.reason !== 'TenantNotFound') throw error;
 }
 
-/** Undefined without a branch, which saves memory. */
+/** Indexes the tenant's branches. Undefined if there is no branch, which saves memory. */
 function familyOf(timelines: readonly Lineage[]): Family | undefined {
   const ancestors = new Map(
     timelines.flatMap(({ timelineId, ancestor }) => (ancestor === undefined ? [] : [[timelineId, ancestor] as const])),
@@ -357,7 +389,7 @@ function familyOf(timelines: readonly Lineage[]): Family | undefined {
   return ancestors.size === 0 ? undefined : { ancestors, branches };
 }
 
-/** Undefined while a shard does not serve the timeline. */
+/** Combines the positions of a timeline's shards. Undefined while a shard does not serve the timeline. */
 function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches']): PageserverPosition | undefined {
   const [first] = shards;
   if (first === undefined || shards.some((each) => !each.isActive || each.lastRecordLsn === INVALID_LSN))
@@ -368,7 +400,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     highestLsn: ends.reduce(maxLsn),
     uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    // A compute starts from shard 0.
+    // Only shard 0 matters here, because a compute starts from it.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
     startedMs: first.startedMs,

@@ -7,15 +7,21 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
-  /** Its pageserver no longer lists it, or does not respond. Older attachments stay outdated all the same. */
+  /**
+   * Set if the shard's pageserver no longer lists it, or does not respond. The entry is kept, because attachments with
+   * an older generation are still outdated.
+   */
   readonly isGone: boolean;
-  /** The shard was there when all pageservers responded, so no newer attachment has gone unseen since before that. */
+  /**
+   * Whether the shard was listed at a time when all pageservers responded, so that no newer attachment was overlooked
+   * then.
+   */
   readonly isConfirmed: boolean;
 }
 
 export interface ShardDirectoryOptions {
   readonly http: HttpSender;
-  /** The addresses of all pageservers, or why one has none. It has a deadline. */
+  /** The addresses of all pageservers, or for each one without an address the reason. The call has its own deadline. */
   readonly findUrls: (signal: AbortSignal) => Promise<ReadonlyArray<string | Failure>>;
   readonly clock: Clock;
 }
@@ -47,12 +53,12 @@ export class ShardDirectory {
     return this.last.problem;
   }
 
-  /** One that is more than a restart. */
+  /** The current problem, if it has lasted longer than a pageserver's restart. */
   get lastingProblem(): string | undefined {
     return this.listedAtMs - this.troubleSinceMs >= LASTING_MS ? this.problem : undefined;
   }
 
-  /** Of a pageserver that has a shard of the tenant. */
+  /** The URL of a pageserver that has a shard of the tenant. */
   urlOf(tenant: TenantId): string | undefined {
     return this.last.tenants.get(tenant)?.[0]?.client.url;
   }
@@ -62,13 +68,19 @@ export class ShardDirectory {
     return this.problem === undefined && (this.last.tenants.get(tenant) ?? []).every(({ isGone }) => isGone);
   }
 
-  /** Why the attachments that {@link shardsOf} returns may be outdated, if so. What they have ingested was committed anyway. */
+  /**
+   * Why the attachments that {@link shardsOf} returns may be outdated, if they may. Even an outdated attachment has
+   * read only committed WAL.
+   */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
     return `a pageserver that does not respond may have a newer attachment (${this.problem}). If it is gone for good, take it out of spec.pageservers`;
   }
 
-  /** Forgets the attachments that are gone, except those of these tenants. One that is created again counts from 1. */
+  /**
+   * Forgets the attachments that are gone, except those of the `wanted` tenants. A tenant that is created again starts
+   * at generation 1, and would otherwise look outdated.
+   */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {
       const shards = wanted.has(tenant) ? all : all.filter(({ isGone }) => !isGone);
@@ -81,7 +93,7 @@ export class ShardDirectory {
   shardsOf(tenant: TenantId): readonly PlacedShard[] {
     const newest = new Map<number, PlacedShard>();
     const all = this.last.tenants.get(tenant) ?? [];
-    // While a shard is being split, it and its children are there.
+    // Use only the shards of the highest shard count. During a split, both a shard and its children are listed.
     const count = Math.max(...all.map((shard) => shard.count));
     for (const shard of all)
       if (shard.count === count && shard.generation >= (newest.get(shard.number)?.generation ?? 0))
@@ -95,7 +107,7 @@ export class ShardDirectory {
     throw new Failure('PageserverSilent', this.problem ?? `no pageserver has ${what}`);
   }
 
-  /** Lists again, unless that has just been done. Never rejects. */
+  /** Lists the shards of all pageservers again, unless that has just been done. Never rejects. */
   refresh(signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
     if (clock.monotonicMs() - this.listedAtMs >= LISTING_AGE_MIN_MS)

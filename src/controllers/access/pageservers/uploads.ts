@@ -9,56 +9,77 @@ import type { ShardDirectory } from './shard-directory.ts';
 
 export interface UploadsOptions {
   readonly directory: ShardDirectory;
-  /** It would undo a setting that is made at a pageserver, and only it can set one for all shards. */
+  /**
+   * The storage controller, if there is one. Settings are changed through it, because it would undo a change made at a
+   * pageserver, and only it can change all shards.
+   */
   readonly controller: PageserverClient | undefined;
   readonly clock: Clock;
 }
 
-/** Longer than the default `compaction_period`, so that the upload has begun. */
+/**
+ * How long a forced `checkpoint_timeout` stays after a rescue last asked for it. That is longer than the default
+ * `compaction_period`, so that the upload has begun.
+ */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
-/** The timelines of a tenant are rescued together, and share its requests. */
+/**
+ * How long the result of a request is reused. The timelines of a tenant are rescued together, and would send the same
+ * requests.
+ */
 const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
 
-/** Has a pageserver upload what it has in memory: the only changes that the operator makes there, and only in a rescue. */
+/**
+ * Makes a pageserver upload the WAL that it has in memory. These are the only changes that the operator makes on a
+ * pageserver, and it makes them only in a rescue.
+ */
 export class Uploads {
   private readonly options: UploadsOptions;
   private readonly recent = new LRUCache<string, { readonly atMs: number; readonly done: Promise<unknown> }>({
     max: TENANTS_MAX,
   });
-  /** Tenants whose setting may be forced, and when that was last wanted. */
+  /** Tenants whose `checkpoint_timeout` may be forced, each with the time at which a rescue last asked for that. */
   private readonly watched = new Map<TenantId, number>();
 
   constructor(options: UploadsOptions) {
     this.options = options;
   }
 
-  /** The tenant's own `checkpoint_timeout`, empty without one. It may be a forced one. */
+  /** The tenant's current `checkpoint_timeout`, which may be a forced value. Empty if the tenant has none. */
   setting(tenant: TenantId, signal: AbortSignal): Promise<string> {
     return this.shared(`read ${tenant}`, () =>
       this.atOwner(tenant, (owner) => owner.checkpointTimeout(tenant, signal)),
     );
   }
 
-  /** `own` is the setting, which was stored before. The upload follows within the tenant's `compaction_period`. */
+  /**
+   * Forces an upload, which follows within the tenant's `compaction_period`. `own` is the tenant's
+   * `checkpoint_timeout`, which the caller must have stored before.
+   */
   async force(tenant: TenantId, own: string, signal: AbortSignal): Promise<void> {
     await this.set(tenant, forcedInPlaceOf(own), signal);
   }
 
-  /** A value that somebody has set meanwhile stays, and so does a forced one of which nothing says what it has replaced. */
+  /**
+   * Puts the tenant's own `checkpoint_timeout` back. It changes nothing if somebody has set another value meanwhile, or
+   * if the original value is neither stored nor encoded in the forced one.
+   */
   async reset(tenant: TenantId, stored: string | undefined, signal: AbortSignal): Promise<void> {
     const setting = await this.setting(tenant, signal);
     const own = stored ?? replacedBy(setting);
     if (isForced(setting) && own !== undefined) await this.set(tenant, own, signal);
   }
 
-  /** The tenant's setting is put back half a minute after the last call, if no rescue has done that. */
+  /**
+   * Has the tenant's `checkpoint_timeout` put back half a minute after the last call, unless a rescue has done that by
+   * then.
+   */
   watch(tenant: TenantId): void {
     this.watched.set(tenant, this.options.clock.monotonicMs());
   }
 
-  /** Until the cluster is closed. Never rejects. */
+  /** Puts back forced settings that no rescue wants any more, until the cluster is closed. Never rejects. */
   async resetLeftSettings(closed: AbortSignal): Promise<void> {
     const { clock } = this.options;
     while (!closed.aborted) {
@@ -74,8 +95,8 @@ export class Uploads {
   }
 
   /**
-   * Set if the pageserver is beyond its upload by records without data alone. It never uploads such a position. `Needed`: a branch
-   * of the tenant begins within such records.
+   * Says whether all WAL that the pageserver has not uploaded consists of records that change no data; undefined if
+   * not. A pageserver never uploads such records. `Needed` means that a branch of the tenant begins within them.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -83,8 +104,9 @@ export class Uploads {
   }
 
   /**
-   * Attaches the tenant again, which takes every timeline back to its upload. That is done only if none loses data by it, but
-   * those that `hasQuorum`, which get it again.
+   * Attaches the tenant again, which takes each of its timelines back to its last upload. It does so only if no
+   * timeline loses data by that. Timelines for which `hasQuorum` holds are exempt, because the pageserver reads their
+   * WAL again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -108,14 +130,17 @@ export class Uploads {
     );
   }
 
-  /** Whether some of these timelines are beyond their upload, and all of them by records without data. */
+  /**
+   * Whether some of the timelines that `fits` selects have WAL that is not uploaded, and all such WAL consists of
+   * records that change no data.
+   */
   private async areEmpty(
     tenant: TenantId,
     fits: (timeline: TimelineId) => boolean,
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Shards do upload such positions.
+    // This does not arise in a sharded tenant, because shards upload such records too.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))
@@ -124,7 +149,7 @@ export class Uploads {
     const open = await listOpen();
     if (open.length === 0 || open.some((each) => each.flushedLsn > each.uploadedLsn)) return false;
     for (const each of open) if (await shard.client.hasLayersInMemory(shard, each.timelineId, signal)) return false;
-    // A layer may have left the memory meanwhile.
+    // Check that nothing has changed, because a layer may have been flushed from memory meanwhile.
     return isDeepStrictEqual(await listOpen(), open);
   }
 
@@ -155,7 +180,9 @@ export class Uploads {
     );
   }
 
-  /** Callers that come while a request runs, or right after it, get its result. */
+  /**
+   * Sends a request once for several callers. Those that call while it runs, or right after it, get the same result.
+   */
   private async shared<Value>(key: string, request: () => Promise<Value>): Promise<Value> {
     const { clock } = this.options;
     const known = this.recent.get(key);
