@@ -1,3 +1,4 @@
+import { nameAll } from '../base/text.ts';
 import type { SafekeeperClusterStatus } from './cluster-status.ts';
 
 export type Maintenance = NonNullable<SafekeeperClusterStatus['maintenance']>;
@@ -13,5 +14,7 @@ export function describeMaintenanceBlockers(maintenance: Maintenance): string | 
 }
 
 export function describeDetached({ detached }: Maintenance): string {
-  return detached === undefined ? '' : `, until computes stream to safekeeper ${detached.join(' and ')}`;
+  return detached === undefined
+    ? ''
+    : ` (${nameAll('safekeeper', detached)} ${detached.length === 1 ? 'has' : 'have'} yet to receive the current WAL from a compute)`;
 }

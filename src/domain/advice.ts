@@ -298,6 +298,7 @@ export const MENTIONS = {
   restoreMissing: 'restore --missing',
   restoreRepair: 'restore --repair',
   inspectRemoteStorage: 'inspect --remote-storage',
+  repairAll: 'repair --all',
   cancelRescue: 'rescue --cancel',
   forceDonorHelp: 'force-donor --help',
   putMembership: 'PUT …/membership',

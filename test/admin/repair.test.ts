@@ -163,6 +163,6 @@ test('a safekeeper can be named by its pod', async () => {
 
 test('no pod is deleted while commits need it in place of one that takes no WAL', async () => {
   await using it = await cluster('Present', 'Detached', 'Present');
-  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('until computes stream to safekeeper 2');
+  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('safekeeper 2 has yet to receive the current WAL');
   expect(it.writes).toEqual([]);
 });

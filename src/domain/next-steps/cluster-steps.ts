@@ -3,7 +3,7 @@ import { type Advice, MAKE_OBJECTS } from '../advice.ts';
 import { BRING_DISK_BACK, KEEP_COPIES, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
 import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
-import { type Alternative, isAlternative, marked, type Way } from './way.ts';
+import { type Alternative, isAlternative, marked, splitMarked, type Way } from './way.ts';
 
 // The table that says what a person should do about a cluster: for its message, the plugin and the page.
 
@@ -39,6 +39,8 @@ interface Causes {
   /** Without `selector` it is one timeline. */
   ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
   TimelineBlocked: Quote;
+  /** The timelines need nothing but the return of a safekeeper. */
+  MemberAwaited: Quote;
   BlockedNotShown: { readonly count: number };
   NoObjects: object;
   ClusterPaused: object;
@@ -74,7 +76,10 @@ export interface NextSteps<About> {
 
 type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
 
-const quote = ({ text, command }: Quote) => [{ text, command }];
+function quote({ text, command }: Quote): Quoting<Way>[] {
+  const ways = splitMarked(text);
+  return ways === undefined ? [{ text, command }] : [ways[0], { ...ways[1], command }];
+}
 
 /**
  * The rows, in the order of their steps: what brings a disk back, then what goes on without it, then the rest. A row
@@ -90,7 +95,11 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: { kind: 'ListRefusals' },
     },
   ],
-  NodeDown: ({ outage }) => waysOutOf(outage),
+  NodeDown: ({ outage }, all) =>
+    waysOutOf(
+      outage,
+      all.flatMap((cause) => (cause.kind === 'NodeDown' ? cause.outage : [])),
+    ),
   Unreachable: ({ ids, pods }, all) => {
     const what = pods.length === 0 ? 'pod' : nameAll('pod', pods);
     const text = `Bring back ${nameAll('safekeeper', ids)}: check ${what}, node and network`;
@@ -99,10 +108,9 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   Unlisted: ({ id }) => [{ text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it has its disk` }],
   PodUnknown: quote,
   DisksLost: ({ isRescuable }, all) => {
-    const isNamed = has(all, 'Unreachable', 'Unlisted') || all.some(needsNodeBack);
     const isExplained = has(all, 'RescueRefused', 'RescueBlocked') || all.some(asksForConsent);
     return [
-      ...(isNamed ? [] : [BRING_DISK_BACK]),
+      ...(namesAbsentee(all) ? [] : [BRING_DISK_BACK]),
       ...(isExplained && !isRescuable ? [] : [rescueInstead(isRescuable)]),
     ];
   },
@@ -142,7 +150,12 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: selector === undefined ? { kind: 'Approve' } : { kind: 'ApproveAll', selector },
     },
   ],
-  TimelineBlocked: quote,
+  // One command may help several groups of timelines.
+  TimelineBlocked: (cause, all) => {
+    const first = all.find((each) => each.kind === 'TimelineBlocked' && each.command === cause.command);
+    return cause.command === undefined || first === cause ? quote(cause) : [];
+  },
+  MemberAwaited: (cause, all) => (namesAbsentee(all) ? [] : quote(cause)),
   BlockedNotShown: ({ count }) => [
     { text: `Look at ${countOf(count, 'blocked timeline')} not shown here`, action: { kind: 'DescribeCluster' } },
   ],
@@ -206,6 +219,11 @@ export function listSteps<About>({ caution, recommended, alternatives, later }: 
 
 function has(all: readonly Cause<unknown>[], ...kinds: readonly CauseKind[]): boolean {
   return all.some(({ kind }) => kinds.includes(kind));
+}
+
+/** Whether another row says which safekeeper to bring back. */
+function namesAbsentee(all: readonly Cause<unknown>[]): boolean {
+  return has(all, 'Unreachable', 'Unlisted') || all.some(needsNodeBack);
 }
 
 function needsNodeBack(cause: Cause<unknown>): boolean {

@@ -1,5 +1,5 @@
 import { sentence } from '../../base/text.ts';
-import type { Action, Advice } from '../advice.ts';
+import { type Action, type Advice, MENTIONS } from '../advice.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import { type Deadlock, type Refusal, restartAll } from './restart.ts';
 import { marked } from './way.ts';
@@ -31,7 +31,8 @@ export function stepOfLateRescue(late: LateRescue): Advice {
     text: 'If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline',
     action: branch.action,
   });
-  return { ...lastResort, text: `${first.text}. ${lastResort.text}` };
+  const named = first.action?.kind === 'RepairAll' ? `. The command is ${MENTIONS.repairAll}` : '';
+  return { ...lastResort, text: `${first.text}${named}. ${lastResort.text}` };
 }
 
 function endWait({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue): Advice {
@@ -40,7 +41,10 @@ function endWait({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue
     const reported = `Its restore container reports ${failure.reason}: ${sentence(failure.message)}`;
     return { text: `${doing}, which has not helped so far. ${reported} Remove that cause` };
   }
-  if (obstacle === undefined) return { text: `${doing}, which takes long` };
+  if (obstacle === undefined)
+    return {
+      text: `${doing}, which takes long. Check that the safekeepers and the pageserver run, and read their logs`,
+    };
   const advice = (deadlock === undefined ? undefined : restartAll(deadlock)) ?? obstacle.advice;
   const held = `${doing}, which the operator does not do because ${obstacle.message}`;
   return advice === undefined ? { text: held } : { ...advice, text: `${held}. ${advice.text}` };

@@ -7,6 +7,11 @@ export interface LostQuorum {
   readonly note?: string | undefined;
 }
 
+/** The cause for which the table of next steps offers a rescue. */
+export function disksLost(note?: string): LostQuorum {
+  return { cause: 'DisksLost', note };
+}
+
 export const KEEP_COPIES: Advice = {
   text: 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits',
 };

@@ -51,14 +51,33 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
     : `${fact}. The operator replaces its volume, beginning at ${newDiskAt}`;
 }
 
-/** The step that keeps the volume, and then the alternative, if there is one. */
-export function waysOutOf(outage: NodeOutage): Way[] {
+/**
+ * The step that keeps the volume, and then the alternative, if there is one. Nodes that are off share one step, because
+ * none of them can wait for the others. The first of them in `all` carries it.
+ */
+export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];
-  const step = harmlessStep(outage);
-  return [{ ...step, text: `${outage.fact}. ${step.text}` }, ...alternativesTo(outage)];
+  const group = isOff(outage) ? all.filter(isOff) : [outage];
+  if (group[0] !== outage) return alternativesTo(outage);
+  const step = isOff(outage) ? bringBack(group) : otherHarmlessStep(outage);
+  return [{ ...step, text: [...group.map(({ fact }) => fact), step.text].join('. ') }, ...alternativesTo(outage)];
 }
 
-function harmlessStep(outage: NodeOutage): Advice {
+function isOff({ signOfLife, remedy, isBack, isCordoned }: NodeOutage): boolean {
+  const hasOtherRemedy = remedy === 'Wait' || remedy === 'AddNode' || remedy === 'RemoveFinalizer';
+  return signOfLife === undefined && !hasOtherRemedy && !isBack && !isCordoned;
+}
+
+function bringBack(group: readonly NodeOutage[]): Advice {
+  const { size } = new Set(group.flatMap(({ nodes }) => nodes));
+  const notes = group.flatMap((outage) => whyNoNewVolume(outage) ?? []);
+  return {
+    text: `Bring ${size === 1 ? 'the node' : 'the nodes'} back, which loses nothing`,
+    note: notes.length === 0 ? undefined : notes.join(' '),
+  };
+}
+
+function otherHarmlessStep(outage: NodeOutage): Advice {
   const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
   const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
   // Switching several off could end the quorum, so that is not advised. The status has each sign of life.
@@ -76,10 +95,9 @@ function harmlessStep(outage: NodeOutage): Advice {
       text: `The volume is not replaced: ${heldBy}. Start the controller that owns that finalizer, or remove the finalizer`,
     };
   const note = whyNoNewVolume(outage);
-  if (outage.isBack) return { text: "Correct what the pod's events name", note };
-  return outage.isCordoned
-    ? { text: `Uncordon ${theNodes}`, action: { kind: 'Uncordon', nodes }, note }
-    : { text: `Bring ${theNodes} back, which loses nothing`, note };
+  return outage.isBack
+    ? { text: "Correct what the pod's events name", note }
+    : { text: `Uncordon ${theNodes}`, action: { kind: 'Uncordon', nodes }, note };
 }
 
 function whyNoNewVolume({ safekeepers, remedy, heldBy }: NodeOutage): string | undefined {

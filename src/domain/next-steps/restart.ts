@@ -45,9 +45,10 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
 export function repairInPlace({ id }: PodRestart): Advice {
   return {
     text:
-      `Its data would be deleted with its pod, and other timelines need that data. So stop this timeline's compute until safekeeper ${id} has its copy. ` +
+      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
+      `So stop this timeline's compute until safekeeper ${id} has its copy. ` +
+      `Commits of other timelines may pause during the next step. ` +
       `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
-    note: 'Commits of other timelines may pause while it is stopped.',
   };
 }
 

@@ -7,17 +7,12 @@ import { blocked, type Plan, type PlanInput } from './plan.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
-import type { LostQuorum } from '../next-steps/lost-quorum.ts';
+import { disksLost } from '../next-steps/lost-quorum.ts';
 
 // Texts for people who decide about a timeline whose quorum is lost.
 
 const COPY_FIRST =
   " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
-
-/** The cause for which the table of next steps offers a rescue. */
-export function adviseRescue(note?: string): LostQuorum {
-  return { cause: 'DisksLost', note };
-}
 
 /** Undefined unless two histories were committed. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
@@ -54,7 +49,7 @@ export function planWithoutDonor(
       'QuorumLost',
       message,
       remedy,
-      adviseRescue(remedy === 'DeleteObject' ? note + describeUnchecked(input) : note),
+      disksLost(remedy === 'DeleteObject' ? note + describeUnchecked(input) : note),
     );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);

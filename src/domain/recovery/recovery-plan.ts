@@ -33,9 +33,9 @@ import {
   describeUnreachable,
   describeUploaded,
   planWithoutDonor,
-  adviseRescue,
   summary,
 } from './quorum-lost.ts';
+import { disksLost } from '../next-steps/lost-quorum.ts';
 import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers } from '../members/recovery-members.ts';
 import {
@@ -267,7 +267,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       'AllReplicasLost',
       'No member has this timeline any more.',
       'DeleteObject',
-      adviseRescue(`If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`),
+      disksLost(`If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`),
     );
   }
   const unreadable = replicas.filter(({ id }) => {
@@ -294,7 +294,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       'QuorumLost',
       `No intact replica reaches the pageserver (${summary(replicas)}).`,
       'Rescue',
-      adviseRescue(),
+      disksLost(),
     );
   const proposal = makeProposal(intent, replicas, input);
   const { forced } = input.decisions;
@@ -316,7 +316,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     reason: 'QuorumLost',
     proposal,
     message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
-    advice: adviseRescue(
+    advice: disksLost(
       `For this replica alone, the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
         describeUnchecked(input) +
         describeLifting(input, lost.id) +

@@ -1,7 +1,7 @@
 import type { Advice } from '../../domain/advice.ts';
+import { keepPod } from '../../domain/next-steps/restart.ts';
 import { idOf } from '../pods/cluster-view.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import type { Blocker } from './blocker.ts';
 import { blockersOf, type GateView } from './gate.ts';
 
 /**
@@ -17,10 +17,5 @@ export function adviseRestart(view: GateView, pods: readonly Pod[], text: string
   if (pod === undefined) return { text: 'Wait for the next pod' };
   return blocker === undefined
     ? { text, action: { kind: 'Repair', safekeeper: idOf(view, pod) ?? pod.metadata.name } }
-    : adviseAgainst(pod.metadata.name, blocker);
-}
-
-export function adviseAgainst(pod: string, { message, advice, isPassing }: Blocker): Advice {
-  const text = `Pod ${pod} must not be restarted${isPassing ? ' yet' : ''}, because ${message}`;
-  return advice === undefined ? { text } : { ...advice, text: `${text}. ${advice.text}` };
+    : keepPod(pod.metadata.name, blocker);
 }

@@ -18,10 +18,11 @@ import {
   isRescuable,
   obstacleToRescue,
 } from './advice.ts';
-import { type ClusterFacts, unreachableIds, waitingIds } from './answer.ts';
+import { type ClusterFacts, waitingIds } from './answer.ts';
 import { readFix } from './commands.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
+import { absentIds, startingIds } from './new-pods.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -42,7 +43,9 @@ export function causesOf(facts: ClusterFacts, context: ViewContext): { causes: F
 function absences({ cluster }: ClusterFacts, context: ViewContext): Found[] {
   const { protection } = cluster.status ?? {};
   const outages = nodeOutagesOf(protection);
-  const ids = unreachableIds(cluster).filter((id) => outages.every(({ safekeepers }) => !safekeepers.includes(id)));
+  const ids = absentIds(cluster, context.nowMs).filter((id) =>
+    outages.every(({ safekeepers }) => !safekeepers.includes(id)),
+  );
   const pods = podsOf(cluster, ids);
   return [
     ...outages.map((outage) => ({ kind: 'NodeDown', outage }) as const),
@@ -78,7 +81,7 @@ function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
 function consents({ cluster, groups }: ClusterFacts, { nowMs }: ViewContext): Found[] {
   const { safekeepers, protection } = cluster.status ?? {};
   const reachable = safekeepers?.flatMap((each) => (each.reachable ? each.id : [])) ?? [];
-  const starting = [...waitingIds(cluster), restartedIn(cluster)];
+  const starting = [...waitingIds(cluster), ...startingIds(cluster, nowMs), restartedIn(cluster)];
   const expected = (protection?.outages ?? [])
     .filter((outage) => outage.remedy === 'TaintOutOfService' || mayReboot(outage, nowMs))
     .map(({ safekeeper }) => safekeeper);
@@ -155,8 +158,9 @@ function causeOf(
     ? undefined
     : example.status?.advice;
   const advised = advice === undefined || reason === 'TimelineDeleted' ? {} : advisedCommand(example, context);
+  const isAwaiting = kind === 'TimelineBlocked' && reason === 'ReplicaUnreachable' && advice === undefined;
   return {
-    kind,
+    kind: isAwaiting ? 'MemberAwaited' : kind,
     text: `${reason} of ${who}: ${advice?.text ?? runbookOf(reason, addressFor(example, context))}`,
     command: advised.command ?? commandFor(example, { kind: 'ShowTimeline' }, context),
     about,

@@ -75,13 +75,14 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
   const { message = unseenMessage(cluster, context.nowMs), safekeepers = [], timelines } = cluster.status ?? {};
   const ungrouped = ungroupedOf(facts);
   const shares = sharesOf([...facts.groups, ...ungrouped]);
+  const answers =
+    isStale || cluster.status === undefined ? answersWithoutOperator(cluster, context) : answersOf(facts, context);
   return {
     key,
     severity: severityOf(cluster),
     isStale,
-    message: withoutOutages(message, cluster),
-    answers:
-      isStale || cluster.status === undefined ? answersWithoutOperator(cluster, context) : answersOf(facts, context),
+    message: withoutSteps(withoutOutages(message, cluster), answers.todo),
+    answers,
     safekeepers: safekeepers.map((entry) => viewSafekeeper(entry, context.nowMs)),
     shares,
     counts: timelines === undefined ? undefined : describeShares(shares),
@@ -94,6 +95,12 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
 function withoutOutages(message: string, { status }: SafekeeperCluster): string {
   const ready = findCondition(status?.conditions, 'Ready')?.message ?? '';
   return status?.protection?.outages !== undefined && ready !== '' && message.startsWith(ready) ? ready : message;
+}
+
+/** After a lost quorum the message ends with the same steps as "To do", for those who read only the resource. */
+function withoutSteps(message: string, { notes: [first] }: Answer): string {
+  const at = first?.text === undefined ? -1 : message.indexOf(` ${first.text}`);
+  return at < 0 ? message : message.slice(0, at);
 }
 
 function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answers'] {

@@ -146,7 +146,7 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
   const pods = restarts.length === 1 ? 'the pod of' : 'the pods of';
   return [
     restarts.length > 0 &&
-      `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart, one at a time'}; bad replicas go to quarantine/`,
+      `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL`,
     pageserverLsn !== undefined &&

@@ -1,9 +1,10 @@
 import { countOf, sentence } from '../../base/text.ts';
 import { type CauseKind, listSteps, nextSteps, type Step } from '../../domain/next-steps/cluster-steps.ts';
 import { commandFor } from './advice.ts';
-import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
+import { answer, type Answer, type ClusterFacts, type Note, waitingIds } from './answer.ts';
 import { causesOf, needsPerson } from './causes.ts';
 import type { TimelineGroup } from './groups.ts';
+import { absentIds, startingIds } from './new-pods.ts';
 import { isGivenUp, isUnavailable, severityOf } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -14,7 +15,8 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const has = (kind: CauseKind) => causes.some((cause) => cause.kind === kind);
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
   // Commits go on by themselves when `restore` has refilled the disks, or its log says what it waits for.
-  const isHealing = waitingIds(cluster).length > 0 && unreachableIds(cluster).length === 0 && !has('NodeDown');
+  const expected = [...waitingIds(cluster), ...startingIds(cluster, context.nowMs)];
+  const isHealing = expected.length > 0 && absentIds(cluster, context.nowMs).length === 0 && !has('NodeDown');
   const isTidying =
     severityOf(cluster) === 'Redundant' && groups.filter(needsPerson).every(({ example }) => isGivenUp(example));
   const isUrgent = (isStopped && !isHealing) || (isBlocked && !isTidying);

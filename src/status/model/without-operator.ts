@@ -1,5 +1,6 @@
 import { annotations, MANAGED_BY } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import { marked } from '../../domain/next-steps/way.ts';
 import { commandFor } from './advice.ts';
 import { answer, type Note } from './answer.ts';
 import type { ViewContext } from './view-context.ts';
@@ -12,8 +13,9 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
   const commits = waits
     ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
     : 'Commits do not depend on the operator.';
+  const others = wayOut(cluster, context);
   const look = {
-    text: 'Find out why its pods do not run. If it has none, install it again.',
+    text: `${others.length === 0 ? '' : 'Recommended: '}Find out why the operator's pods do not run. If it has none, install it again.`,
     command: commandFor(cluster, { kind: 'ListOperators' }, context),
   };
   return {
@@ -23,7 +25,7 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
     protection: answer('dim', 'Unknown'),
     pageservers: answer('dim', 'Unknown'),
     work: answer('dim', 'Nothing'),
-    todo: { style: 'yellow', verdict: 'Check the operator', notes: [look, ...wayOut(cluster, context)] } as const,
+    todo: { style: 'yellow', verdict: 'Check the operator', notes: [look, ...others] } as const,
   };
 }
 
@@ -37,11 +39,20 @@ function wayOut(cluster: SafekeeperCluster, context: ViewContext): Note[] {
     key: annotations.retry,
     value: cluster.metadata.resourceVersion ?? 'now',
   } as const;
+  const { text } = marked({
+    onlyIf: 'the operator cannot be started, and new pods or drains wait for it',
+    price:
+      'new pods lack the restore container, so start no safekeeper on an empty disk until you have installed the operator again',
+    text: "Uninstall the operator's webhook, which also removes its disruption budgets.",
+  });
   return [
     {
-      text: 'Only if the operator cannot be started, and new pods or drains wait for it: uninstall its webhook, which also removes its budgets. New pods then lack the restore container, so start no safekeeper on an empty disk. Install the operator again afterwards.',
+      text,
       command: commandFor(cluster, { kind: 'DeleteWebhook', name }, context),
     },
-    { text: 'After that, have the missing pods created at once.', command: commandFor(cluster, retry, context) },
+    {
+      text: 'After that alternative, have the missing pods created at once.',
+      command: commandFor(cluster, retry, context),
+    },
   ];
 }

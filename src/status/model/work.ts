@@ -7,6 +7,7 @@ import { outlookOf } from '../../domain/next-steps/outage-steps.ts';
 import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
+import { startingIds } from './new-pods.ts';
 import { progressOf } from './rates.ts';
 import { describeReplacement, nameSafekeepers } from './words.ts';
 import type { ViewContext } from './view-context.ts';
@@ -33,7 +34,13 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
 /** What happens by itself, and when? */
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   const work = answerRecoveries(facts, context);
-  const outlooks = nodeOutagesOf(facts.cluster.status?.protection).flatMap((outage) => outlookOf(outage) ?? []);
+  const outages = nodeOutagesOf(facts.cluster.status?.protection);
+  const outlooks = [
+    ...outages.flatMap((outage) => outlookOf(outage) ?? []),
+    ...startingIds(facts.cluster, context.nowMs)
+      .filter((id) => outages.every(({ safekeepers }) => !safekeepers.includes(id)))
+      .map((id) => `Safekeeper ${id} gets a new pod, which may take two minutes to start`),
+  ];
   if (outlooks.length === 0) return work;
   const lead = work.style === 'dim' ? answer('yellow', 'Waiting') : work;
   return { ...lead, notes: [...outlooks.map((text) => ({ text: `${text}.` })), ...work.notes] };

@@ -41,7 +41,10 @@ export function slimTimeline(timeline: SafekeeperTimeline): SafekeeperTimeline {
 }
 
 export function slimCluster(cluster: SafekeeperCluster): SafekeeperCluster {
-  return { ...cluster, metadata: slimMetadata(cluster.metadata) };
+  const metadata = slimMetadata(cluster.metadata);
+  const order = cluster.metadata.annotations?.[annotations.newDisk];
+  const kept = order === undefined ? {} : { annotations: { ...metadata.annotations, [annotations.newDisk]: order } };
+  return { ...cluster, metadata: { ...metadata, ...kept } };
 }
 
 function slimStatus(status: SafekeeperTimelineStatus): SafekeeperTimelineStatus {

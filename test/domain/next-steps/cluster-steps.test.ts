@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Cause, CAUSE_KINDS, listSteps, nextSteps } from '../../../src/domain/next-steps/cluster-steps.ts';
+import { type LateRescue, stepOfLateRescue } from '../../../src/domain/next-steps/late-rescue.ts';
 import type { NodeOutage } from '../../../src/domain/next-steps/outage-steps.ts';
 
 const QUOTE = { text: 'Do that', command: 'kubectl get pods' };
@@ -40,9 +41,17 @@ const CAUSES: Cause[] = [
   { kind: 'RestoreWaits', ids: [3], pod: 'sk-3' },
   { kind: 'ApprovalNeeded', who: 'a', selector: undefined },
   { kind: 'TimelinePaused', who: 'a', count: 1 },
-  ...(['PodUnknown', 'RescueRefused', 'RescueBlocked', 'ClusterStalled', 'TimelineBlocked', 'Notice'] as const).map(
-    (kind) => ({ kind, ...QUOTE }),
-  ),
+  ...(
+    [
+      'PodUnknown',
+      'RescueRefused',
+      'RescueBlocked',
+      'ClusterStalled',
+      'TimelineBlocked',
+      'MemberAwaited',
+      'Notice',
+    ] as const
+  ).map((kind) => ({ kind, ...QUOTE })),
   ...(['AllDisksEmpty', 'BlockedNotShown', 'ComputesNeedList'] as const).map((kind) => ({ kind, count: 2 })),
   ...(['StormBrake', 'NoObjects', 'ClusterPaused', 'Unprotected', 'Unexplained'] as const).map((kind) => ({ kind })),
 ];
@@ -90,4 +99,38 @@ test('a dead node is brought back first, in whatever order the causes come', () 
 
 test('nobody is asked to declare a safekeeper gone whose disk is expected back', () => {
   expect(listSteps(nextSteps([consent(true), down({ remedy: 'Wait' })]))).toEqual([]);
+});
+
+test('dead nodes are brought back in one step, whatever holds up the new disk of each', () => {
+  const other = { safekeepers: [2], nodes: ['b'], fact: 'Node b is down', offered: 2 };
+  const { recommended, alternatives, later } = nextSteps([
+    down({ remedy: 'BringBack', heldBy: 'it is needed' }),
+    down({ remedy: 'GiveUpDisk', ...other }),
+  ]);
+  expect(recommended?.text).toBe('Node c is down. Node b is down. Bring the nodes back, which loses nothing');
+  expect([alternatives.map(({ action }) => action), later]).toEqual([[{ kind: 'GiveUpDisk', safekeeper: 2 }], []]);
+});
+
+test('timelines that wait for a safekeeper get a step only if no other step names it', () => {
+  const awaited: Cause = { kind: 'MemberAwaited', ...QUOTE };
+  expect(nextSteps([awaited]).recommended).toMatchObject(QUOTE);
+  expect(nextSteps([awaited, down({ remedy: 'BringBack' })]).later).toEqual([]);
+});
+
+test('a command that helps several groups of timelines is one step', () => {
+  const causes = ['a', 'b'].map((text) => ({ kind: 'TimelineBlocked', ...QUOTE, text }) as const);
+  expect(listSteps(nextSteps(causes))).toEqual([{ ...QUOTE, text: 'a' }]);
+});
+
+test.each(['TimelineBlocked', 'RescueBlocked'] as const)("%s: a rescue's last resort stays an alternative", (kind) => {
+  const { text } = stepOfLateRescue({
+    doing: 'The rescue waits',
+    lacksMember: false,
+    obstacle: { reason: 'Needed', message: 'others need it', isPassing: false },
+    deadlock: { refusalOfAll: undefined },
+    branch: { action: { kind: 'Status' }, lsn: 0x1500n },
+  } as LateRescue);
+  const { recommended, alternatives } = nextSteps([{ kind, text, command: 'curl' }]);
+  expect(recommended).toEqual({ text: expect.stringMatching(/commits pause .* repair --all$/) });
+  expect(alternatives).toMatchObject([{ price: expect.stringContaining('after 0/1500'), command: 'curl' }]);
 });

@@ -28,6 +28,9 @@ import {
   waitingStatus,
   withStatus,
 } from '../../support/status/scenes.ts';
+import { describeAdvice } from '../../../src/domain/advice.ts';
+import { listSteps, nextSteps } from '../../../src/domain/next-steps/cluster-steps.ts';
+import { type PodRestart, repairInPlace, restartAll } from '../../../src/domain/next-steps/restart.ts';
 import { NOTHING_YET } from '../../../src/protection/observe.ts';
 
 const viewOf = (scene: Scene) => viewCluster(scene.cluster, dataOf(scene).overview, viewContext());
@@ -380,4 +383,29 @@ test('without an operator the way out names its webhook, and says whether pods w
     'kubectl delete mutatingwebhookconfiguration ours-webhook',
     expect.stringMatching(/^kubectl annotate --overwrite sts,rs --all .*safekeeper.dev\/retry=/),
   ]);
+});
+
+test('the headline leaves the steps after a lost quorum to "To do"', () => {
+  const fact = 'Needs you: 2 of 2 timelines have lost their quorum.';
+  const steps = listSteps(nextSteps([{ kind: 'DisksLost', isRescuable: true }]));
+  const message = `${fact} ${describeAdvice(steps, { namespace: 'neon' })}`;
+  expect(viewOf(withStatus(having(many(2, 'gone', quorumLostStatus())), { message })).message).toBe(fact);
+});
+
+test('nobody has to bring back a safekeeper whose new pod starts, until that is late', () => {
+  const repair = { safekeeper: 3, podUid: 'old', timelines: [], restarts: 1 };
+  const since = (decidedAt: string) =>
+    withStatus(outage(1), { protection: { ...NOTHING_YET, repair: { ...repair, decidedAt } } });
+  expect(ask('todo', since('2026-01-01T11:59:00Z'))).toContain('Bring back safekeeper 1:');
+  expect(ask('work', since('2026-01-01T11:59:00Z'))).toContain('Safekeeper 3 gets a new pod');
+  expect(ask('todo', since('2026-01-01T11:57:00Z'))).toContain('Bring back safekeepers 1 and 3');
+});
+
+test.each([
+  ['the restart of all pods', restartAll({ refusalOfAll: undefined })!, /commits pause on every timeline/],
+  ['the repair in place', repairInPlace({ id: 2n } as PodRestart), /Commits of other timelines may pause/],
+])('%s is the recommended step, with its price', (_, { text }, price) => {
+  const claims: Claims = { ...PULLING, Stalled: ['True', 'ReplicaHollow'] };
+  const status = { ...waitingStatus('Idle'), conditions: conditions(claims), advice: { text } };
+  expect(viewOf(having(many(2, 'blocked', status))).answers.todo.notes[0]?.text).toMatch(price);
 });

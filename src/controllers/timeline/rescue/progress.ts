@@ -23,7 +23,7 @@ import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { stepOfLateRescue } from '../../../domain/next-steps/late-rescue.ts';
 import { createBranch, withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
 import { commandOf } from '../../../domain/advice.ts';
-import { adviseRescue } from '../../../domain/recovery/quorum-lost.ts';
+import { disksLost } from '../../../domain/next-steps/lost-quorum.ts';
 import { addressOf } from '../advise.ts';
 import { NO_COMMAND, storeCommand } from '../../../api/command.ts';
 
@@ -77,7 +77,7 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
   const message = isOnlyWay ? describeLoss(input, plan) : ordinary.message;
-  const advice = isOnlyWay && ordinary.reason !== 'AllReplicasLost' ? adviseRescue() : ordinary.advice;
+  const advice = isOnlyWay && ordinary.reason !== 'AllReplicasLost' ? disksLost() : ordinary.advice;
   const advised = { ...ordinary, advice, remedy: isPast ? 'Rescue' : ordinary.remedy };
   return {
     ...acted,
