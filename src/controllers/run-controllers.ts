@@ -40,7 +40,7 @@ export interface RunControllersOptions {
   readonly openHttp: OpenHttp;
   /** Registry for the controllers' own metrics; use a new one for each run. */
   readonly registry: Registry;
-  /** Undefined for all namespaces. */
+  /** The namespace to watch; undefined to watch all. */
   readonly namespace: string | undefined;
   /** Whether no other operator can be leading. */
   readonly isLeading: () => boolean;
@@ -62,7 +62,7 @@ const DRAIN_TIMEOUT_MS = 0;
 const RETRY_DELAY_MAX_MS = 30_000;
 
 /**
- * Runs both controllers until `drain` (an orderly stop) or `signal` (loss of leadership) is aborted. Both cancel
+ * Runs the controllers until `drain` (an orderly stop) or `signal` (loss of leadership) is aborted. Either cancels the
  * running recoveries, which the next leader plans again.
  */
 export async function runControllers(

@@ -10,7 +10,7 @@ export function isUnexpected(error: unknown): boolean {
   return !(error instanceof Failure);
 }
 
-/** The message for an error. `stops` says what does not happen because of it, and follows "…, so". */
+/** The message for an error. `stops` says what does not happen because of the error, worded to follow ", so". */
 export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
     return `The operator has had an error for a minute, so ${stops}: ${describeError(error)}. It tries again by itself.`;

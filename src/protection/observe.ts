@@ -61,7 +61,10 @@ const BUDGET_TRIAL_MS = 60_000;
 
 export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
 
-/** Reads a cluster's pods and what surrounds them. It changes nothing. What cannot be read becomes a finding, and is unknown. */
+/**
+ * Reads a cluster's pods, and the workloads, nodes and policies that affect them. It changes nothing. Whatever cannot
+ * be read becomes a finding, and counts as unknown.
+ */
 export class Observer {
   private readonly options: ObserverOptions;
   private readonly watches: Watches;
@@ -163,8 +166,8 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // While all safekeepers are up, older positions may stay in the rosters. A volume can be rolled back only while its
-    // safekeeper is away.
+    // While all safekeepers are up, the rosters may keep older WAL positions. That is safe, because a volume can be
+    // rolled back only while its safekeeper is down.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );

@@ -32,7 +32,7 @@ export interface Plan {
   readonly budget: BudgetPlan | 'Keep' | 'Remove';
   /** The budget to use if the pods cannot be labelled. */
   readonly unlabelledBudget: Plan['budget'];
-  /** Undefined without the permission to change pods. */
+  /** The labels and annotations that each pod should have. Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
   readonly webhook: WebhookEntries | 'Keep';
   readonly withheld: ProtectionStatus['withheld'];
@@ -40,7 +40,7 @@ export interface Plan {
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
   /** Why `repair --all` would refuse. */
   readonly refusalOfAll: Blocker | undefined;
-  /** One pod is restarted at a time, except by a rescue. */
+  /** The pod to restart now, if any. Only a rescue restarts further pods together with it. */
   readonly restart: Restart | undefined;
 }
 
@@ -71,8 +71,8 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * Without the admission policy the operator leaves rollouts alone, because its evictions would add to the controllers'
- * own deletions.
+ * Releases all pods from the rollout guard if its admission policy is missing. The controllers then delete pods
+ * themselves, and the operator's evictions would come on top.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -90,8 +90,8 @@ function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
 }
 
 /**
- * The pod to restart, if any. A repair is stored in one reconcile, and carried out in a later one, when the budget is
- * closed.
+ * The pod to restart, if any. A repair is stored in one reconcile, and carried out in a later one, when the budget
+ * allows no eviction.
  */
 function planRestart(observed: Observed, { repair }: Repairs): Restart | undefined {
   const { status, mayChange } = observed;

@@ -40,7 +40,9 @@ export class Recent<Value> {
 
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
-/** The lifetime of results that are read again at each known change anyway. */
+/**
+ * The lifetime of results that are read again at each known change anyway. It matters only if a change goes unnoticed.
+ */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;
 

@@ -30,7 +30,7 @@ import { registeredClusters } from './webhook/registration.ts';
 
 export interface ProtectionOptions
   extends Omit<ClusterProtectionOptions, 'requestReconcile' | 'noteChange' | 'watchSlots'> {
-  /** Undefined for all namespaces. */
+  /** The namespace that the operator watches; undefined if it watches all. */
   readonly namespace: string | undefined;
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get'>;
   readonly scanned: (key: ObjectKey) => ScannedCluster | undefined;
@@ -100,7 +100,7 @@ export class ProtectionReconciler {
     };
   };
 
-  /** See `WakeUps`. */
+  /** Requests a reconcile after a change, no sooner than `stepMs` after the last one began. */
   noteChange(key: ObjectKey): void {
     const { enqueue, clock } = this.options;
     const entry = this.entries.get(key);

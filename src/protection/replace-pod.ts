@@ -75,8 +75,8 @@ async function confirm(
   { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
-  // The repair and `withheld` must be stored first: the webhook reads them, and the stored repair makes two operators
-  // agree on one.
+  // Go on only if the repair and `withheld` are stored in the status. The webhook reads them there, and the stored
+  // repair makes two operators agree on the same pod.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);

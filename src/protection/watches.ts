@@ -91,8 +91,9 @@ export class Watches {
     watch.cancel = () => silence.cancel(new Error('the watch is not needed any more'));
     watchSlots.free--;
     try {
-      // Version 0 starts the watch at the API server's cache, so a read that follows misses nothing. Without a version
-      // it would wait for that cache to reach etcd's revision, and time out where etcd sends no progress notifications.
+      // Resource version 0 starts the watch from the API server's cache, so a read that follows misses nothing. Without
+      // a version, the watch would wait for that cache to reach etcd's revision, and time out where etcd sends no
+      // progress notifications.
       const from = { resourceVersion: '0', timeoutSeconds: WATCH_SECONDS };
       const body = await client.watch(type, selection, from, silence.signal);
       announce(++this.revision);

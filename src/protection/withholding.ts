@@ -85,7 +85,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // A container that has run may have failed because the disk is empty, so its failure counts only on the same disk.
+  // A `restore` that has run may have failed only because the disk is empty. So its failure counts only if the pod
+  // still has its old disk.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }

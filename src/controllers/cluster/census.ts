@@ -15,7 +15,7 @@ export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 /** Totals over all timelines of a cluster. */
 export interface Census {
   readonly counts: TimelineCounts;
-  /** The distinct assessments of degraded timelines. */
+  /** The distinct assessments (see state/assessment.ts) of the timelines that are degraded. */
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
   /**
@@ -37,7 +37,7 @@ export interface Census {
   readonly lostOn: ReadonlyMap<SafekeeperId, number>;
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
-  /** A timeline whose term is ahead of the clock, as `tenant/timeline`. */
+  /** A timeline whose term is higher than a fence at the current time would choose, as `tenant/timeline`. */
   readonly aheadOfClock: string | undefined;
   /**
    * Like `maintenance.detached`, but without timelines that have a replaced member, because computes learn of a

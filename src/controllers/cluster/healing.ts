@@ -6,7 +6,7 @@ export interface HealingFacts {
   readonly counts: TimelineCounts;
   /** Whether a safekeeper waits for `restore`. */
   readonly isRefilling: boolean;
-  /** Timelines that `restore` has yet to copy, if that has just been read. */
+  /** How many timelines `restore` has yet to copy; undefined unless that has just been read. */
   readonly refillRemaining: number | undefined;
 }
 

@@ -18,7 +18,7 @@ export function withLastPlaces(
     if (entry.pod !== undefined || entry.reachable) return entry;
     const last = before.find(({ id }) => id === entry.id);
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
-    // Only one entry may name a pod, because commands look a safekeeper up by its pod's name.
+    // Do not name a pod that another entry already has, because commands look a safekeeper up by its pod's name.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
     // Match by pod name, because a `restore` without a roster does not report its id.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);

@@ -6,7 +6,7 @@ import { describeAdvice } from '../../domain/advice.ts';
 
 export interface Recreated {
   readonly id: SafekeeperId;
-  /** As `tenant/timeline`. */
+  /** The timelines whose replicas were created again, as `tenant/timeline`. */
   readonly timelines: readonly string[];
 }
 
@@ -14,7 +14,7 @@ export interface Recreated {
  * Finds replicas that were lost and created again since the scan `before`. A compute creates a replica within a second,
  * and may have refilled it by now. Without a generation Neon stores no creation time, so such a replica is recognized
  * by metrics: the safekeeper's new process has written all of its WAL, although the old process already had the
- * timeline. Throws only the signal's reason.
+ * timeline. Throws only if the signal is aborted.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,

@@ -11,7 +11,7 @@ import { movesOf } from '../state/replacements.ts';
 export interface Circumstances {
   /** Who the members are or should be. A change here affects every timeline. */
   readonly members: string;
-  /** Everything else. A change concerns only timelines that are being worked on, or that have an object. */
+  /** The other circumstances. A change here affects only timelines that are being worked on, or that have an object. */
   readonly rest: readonly unknown[];
 }
 

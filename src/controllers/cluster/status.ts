@@ -111,7 +111,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
-      // After a lost quorum the message counts too, because it says whether `rescue` could begin.
+      // After a lost quorum, a change of the message is written too, because it says whether `rescue` could begin.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
       // Sorted, because the API server returns fields in another order.
       Object.entries(timelines ?? {})
@@ -175,7 +175,7 @@ function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: S
   });
 }
 
-/** Events for a new status: another reason of Ready, or the begin or end of a pause. */
+/** Events for a new status: the reason of `Ready` has changed, or a pause has begun or ended. */
 export function clusterEvents(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): OutcomeEvent[] {
   const find = ({ conditions: claims }: SafekeeperClusterStatus, type: ConditionType) => findCondition(claims, type);
   const paused = find(after, 'Paused');

@@ -64,7 +64,7 @@ export class ClusterSummary {
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     const { clusters, registry, reporter, clock } = this.options;
     const [object, entry] = [clusters.get(key), registry.get(key)];
-    // Only a complete reconcile can show that an unexpected error is over.
+    // Leave a status with `InternalError` alone, because only a complete reconcile can show that the error is over.
     const isBroken = findCondition(object?.status?.conditions, 'Ready')?.reason === 'InternalError';
     if (object === undefined || entry?.kind !== 'Usable' || isBroken) {
       this.turns.delete(key);

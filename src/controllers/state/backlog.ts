@@ -3,7 +3,10 @@ import { DelayHeap } from '../../kube/queue/delay-heap.ts';
 
 /** How many waiting timelines are read each second just to refresh their verdict, while no recovery can begin. */
 const REFRESHES_PER_SECOND = 20;
-/** The most concurrent reads, so that they do not delay the requests of running recoveries. */
+/**
+ * The most timelines that are read at once. The limit keeps these reads from delaying the requests of running
+ * recoveries.
+ */
 const READING_MAX = 8;
 
 /**

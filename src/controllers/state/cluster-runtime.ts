@@ -122,12 +122,12 @@ export class ClusterRuntime {
     return this.handles;
   }
 
-  /** Search for pods; undefined when the spec lists the safekeepers. */
+  /** The search for the safekeepers' pods; undefined when the spec lists the safekeepers. */
   get podSearch(): PodSearch | undefined {
     return this.search;
   }
 
-  /** Last result of that search. */
+  /** The last result of {@link podSearch}. */
   get discovery(): Discovery | undefined {
     return this.lastDiscovery;
   }
@@ -142,7 +142,10 @@ export class ClusterRuntime {
     return this.lastScanAtMs;
   }
 
-  /** Undefined without a storage controller in the spec, like {@link migrations}. */
+  /**
+   * What the storage controller says about where timelines belong. Undefined without one in the spec, like {@link
+   * migrations}.
+   */
   get ownership(): Ownership | undefined {
     return this.controller?.ownership;
   }
@@ -342,7 +345,7 @@ export class ClusterRuntime {
     const { changed } = compareScans(this.inventory, now);
     const voided = this.timelines.follow(now, expected, this.ownership);
     this.trackings.followScan([...voided.contradicted, ...voided.stillContradicted], this.admission.isBusy);
-    // Also detect restarts by the pods, because not every safekeeper reports the start of its process.
+    // Also detect restarts from the pods' statuses, because not every safekeeper reports when its process started.
     const renewed = this.podWatch.finishScan(this.discovery, this.search?.pods ?? []);
     for (const record of renewed.length === 0 ? [] : this.timelines.values())
       if (!record.isStale && renewed.some((id) => record.involves(id)))

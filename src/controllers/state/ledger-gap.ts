@@ -18,7 +18,7 @@ export class LedgerGap {
   readonly timelineCount: number;
   /** Wall time in ms of the last operator's last scan, from which it had that count. */
   private readonly countedAtMs: number;
-  /** Wall time in ms of the latest read in the ledger. */
+  /** The latest wall time, in ms, at which any baseline in the ledger was read. */
   private lastReadAtMs = 0;
 
   /**

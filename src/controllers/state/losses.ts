@@ -34,8 +34,8 @@ export type Losses = ReadonlyMap<SafekeeperId, Loss>;
 export const NO_LOSSES: Losses = new Map();
 
 /**
- * The delay after a pull that a directory has blocked. It is long, because such a pull downloads everything in vain,
- * and only a person can change that disk.
+ * The delay after a pull has failed because the timeline's directory already exists. It is long, because such a pull
+ * downloads everything in vain, and only a person can change that disk.
  */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
 /**
@@ -54,7 +54,10 @@ const CLOCK_STEP_MS = 5_000;
 
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
-/** The loss after `process` has reported it. If the process is new, only the time at which the loss began is kept. */
+/**
+ * The loss after the safekeeper's `process` has reported it. If that is a new process, only the time at which the loss
+ * began is kept.
+ */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
   const nowMs = clock.monotonicMs();

@@ -40,7 +40,8 @@ export interface Check extends Disposable {
 }
 
 /**
- * The most checks that are queued or running, so that no recovery and no other cluster has to wait for a whole round.
+ * The most checks that are queued or running at once. The limit keeps recoveries and other clusters from having to wait
+ * for a whole round of checks.
  */
 const CHECKS_MAX = 64;
 /**
@@ -198,7 +199,7 @@ export class CheckSchedule {
 
 /** Cycles through all timelines of the table, with prioritized ones first. */
 class Round {
-  /** The number of rounds. At first its fraction says where in the table the first round begins. */
+  /** Counts the rounds. Its initial fractional part says where in the table the first round begins. */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();

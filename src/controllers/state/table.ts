@@ -21,7 +21,10 @@ import { type Facts, type RecordObserver, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
-/** Timelines whose verdicts a scan has voided. A *verdict* is the result of a timeline's last reconcile. */
+/**
+ * Timelines whose verdicts a scan has shown to be out of date. A *verdict* is the result of a timeline's last
+ * reconcile.
+ */
 export interface Invalidated {
   /** Timelines whose verdict a safekeeper's list contradicts, so that a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
@@ -58,7 +61,7 @@ export class TimelineTable {
   private lastScan = EMPTY_INVENTORY;
   private lastCounts: ReadonlyMap<SafekeeperId, number>;
 
-  /** Begins with the facts that a former operator has stored. */
+  /** Begins with the facts that an earlier operator process has stored. */
   constructor(cluster: SafekeeperCluster, objects: Iterable<SafekeeperTimeline>, clock: Clock) {
     const { metadata, status = {} } = cluster;
     this.uid = metadata.uid;
@@ -111,7 +114,7 @@ export class TimelineTable {
     return this.lastScan;
   }
 
-  /** Number of timelines in each safekeeper's last list, even if a former operator read it. */
+  /** Number of timelines in each safekeeper's last list, even if an earlier operator process read it. */
   get listedCounts(): ReadonlyMap<SafekeeperId, number> {
     return this.lastCounts;
   }
@@ -435,8 +438,8 @@ export class TimelineTable {
 }
 
 /**
- * Adds the deletions and bad replicas that the cluster's status has stored to the facts of an object. The object's status lacks them
- * if the API server has refused its later writes.
+ * Merges the deletions and bad replicas that the cluster's status has stored into the facts from an object's status.
+ * The object's status lacks them if the API server has refused its later writes.
  */
 function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;

@@ -27,7 +27,7 @@ interface KnownPlacement {
    * What the replicas showed when the storage controller was asked. The response is reused while that stays the same.
    */
   readonly askedFor: string;
-  /** Monotonic time in ms. */
+  /** Monotonic time in ms at which the storage controller was asked. */
   readonly atMs: number;
   readonly membership: Membership;
 }
@@ -64,7 +64,10 @@ export class Tracking {
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
-  /** A restarted operator continues with the fence and the failed attempts in the status. */
+  /**
+   * After a restart of the operator, the tracking continues with the fence and the failed attempts that the status has
+   * stored.
+   */
   constructor({ damaged }: Pick<MemberFacts, 'damaged'>, status: SafekeeperTimelineStatus, clock: Clock) {
     this.disks = new KnownDisks(clock, damaged);
     this.failed = failedBefore(status, clock);
@@ -187,7 +190,10 @@ export class Trackings {
     return COUNT_MAX - this.all.size;
   }
 
-  /** Whether half of the trackings are in use. The rest are then reserved for timelines that need attention. */
+  /**
+   * Whether more than half of the `COUNT_MAX` trackings are in use. The rest are then reserved for timelines that need
+   * attention.
+   */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;
   }

@@ -9,7 +9,10 @@ import type { ReconcileContext } from './steps.ts';
 
 // Collects the input for the rules in domain/members/absence.ts.
 
-/** The outcome of a blocked plan when nothing was lost; otherwise undefined. */
+/**
+ * The outcome to report instead of a blocked plan if nothing was lost, because the timeline is new, deleted or
+ * mistyped; otherwise undefined.
+ */
 export function outcomeIfAbsent(
   context: ReconcileContext,
   plan: Extract<Plan, { kind: 'Blocked' }>,
@@ -23,7 +26,8 @@ export function outcomeIfAbsent(
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
-  // Only objects that the operator prunes disappear quietly. Any other object has to be deleted by a person.
+  // Skip the warning only if the operator will remove the object itself. Any other object has to be deleted by a
+  // person.
   const isPruned = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
   if (deletedOn.length === 0 || !isPruned) return undefined;
   const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');

@@ -5,8 +5,8 @@ import type { Candidate, Slot } from '../recoveries/admission/admission.ts';
 import type { Observed } from './steps.ts';
 
 /**
- * A timeline's claim to a slot for a recovery, during one reconcile. Disposing it frees the slot, unless that was
- * handed over.
+ * A timeline's claim to one of the slots that limit concurrent recoveries, during one reconcile. Disposing the claim
+ * frees the slot, unless it was handed over to a recovery.
  */
 export class Claim implements Disposable {
   private readonly observed: Observed;
@@ -59,7 +59,10 @@ export class Claim implements Disposable {
   }
 }
 
-/** Reserves space for the whole copy. Undefined while other copies to the same safekeeper may need it. */
+/**
+ * Reserves disk space on the recipient for the whole copy. Undefined while other copies to the same safekeeper may need
+ * that space.
+ */
 async function reserveSpace(
   { cluster }: Observed,
   { recipient, snapshotSizeBytes }: RecoveryIntent,

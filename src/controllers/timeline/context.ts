@@ -16,8 +16,8 @@ import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * Joins the `TimelineRecord` and the timeline's objects, which are sorted by precedence. Undefined if the timeline is
- * gone.
+ * Builds a reconcile's context from the `TimelineRecord` and the timeline's objects, which are sorted by precedence.
+ * Undefined if the timeline is gone.
  */
 export function contextOf(
   key: ObjectKey,

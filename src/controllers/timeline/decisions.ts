@@ -15,9 +15,9 @@ type Handled = Pick<
 >;
 
 /**
- * A person's decisions that have not been handled yet. Annotations stay on the object, because a GitOps tool would put
- * them back. So a value that was carried out or refused once is ignored, or it would approve a later loss that looks
- * the same.
+ * A person's decisions that have not been handled yet. The operator does not remove annotations, because a GitOps tool
+ * would put them back. Instead it ignores a value that it has carried out or refused once. Otherwise that value would
+ * approve a later loss that looks the same.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {

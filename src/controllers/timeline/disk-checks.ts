@@ -83,8 +83,9 @@ function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext
 }
 
 /**
- * Has the members of an idle timeline read the end of its WAL, if they have offloaded it: nothing else shows that remote
- * storage still has it. A member counts as damaged when it fails twice, so that a short outage raises no alarm.
+ * Makes the members of an idle timeline read the end of its WAL from remote storage, if they have offloaded it. Nothing
+ * else shows that remote storage still has that WAL. A member counts as damaged only when it fails twice, so that a
+ * short outage raises no alarm.
  */
 async function readOffloaded(
   { cluster, timeline, tracking, clock }: ReconcileContext,

@@ -9,7 +9,7 @@ import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
-/** The next reconcile reuses the reads of a recovery up to this age. A new read may take just as long. */
+/** The next reconcile reuses a recovery's reads of the replicas up to this age. A new read could take just as long. */
 const READS_AGE_MAX_MS = 2_000;
 
 /**
@@ -24,8 +24,8 @@ export function lastReads(
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
-  // Do not reuse them if WAL has grown: the peers were read before the copy and the recipient after it, so the peers
-  // would seem to lack WAL.
+  // Do not reuse the reads if WAL has grown: the peers were read before the copy and the recipient after it, so the
+  // peers would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
   // Do not reuse reads from before the last verdict, or the positions would seem to have gone back.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
@@ -66,7 +66,7 @@ export function takeRecoveryResult({
       }
       if (result.kind === 'Failed' && result.reason === 'TimelineDeleted')
         record.learnDeletion([recipient], 'Safekeeper');
-      // Check the disks again, because the cause may be on the donor's.
+      // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
       // A discarded plan gets a backoff too: the cause may repeat, and each new fence raises the terms.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;

@@ -86,7 +86,8 @@ async function readFingerprints(
   const read = async ({ fromLsn, lsn }: WalWindow): Promise<Fingerprint[]> => {
     const range = { from: fromLsn, until: lsn };
     const answer = await client.walDigest(timeline, range, timeoutMs, signal).catch((error: unknown) => {
-      // Slow remote storage must not make a healthy replica unreachable.
+      // Ignore the error if the WAL had to be read from remote storage. Slow storage must not make a healthy replica
+      // count as unreachable.
       if (signal.aborted || keeps(status, fromLsn)) throw error;
     });
     if (answer?.kind !== 'Read') return [];
@@ -129,7 +130,7 @@ async function checkWindow(
   signal: AbortSignal,
 ): Promise<RecordVerdict> {
   const client = cluster.safekeepers.get(id)?.client;
-  // The WAL port sends only what the replica knows to be committed.
+  // The window cannot be checked past the commit position, because the WAL port sends only committed WAL.
   if (client === undefined || status.commitLsn < window.lsn) return 'Unknown';
   const size = status.walSegmentSize;
   let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);

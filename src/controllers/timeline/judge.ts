@@ -101,7 +101,10 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
   if (hasQuorum && readAtMs - record.readAtMs >= IDLE_MS_MIN) record.noteRest(clock.wallTimeMs());
 }
 
-/** Sound replicas do not make a timeline safe while a branch point is in doubt. */
+/**
+ * Changes a healthy outcome if one of the timeline's branch points is missing or in doubt. Intact replicas do not make
+ * the timeline safe then.
+ */
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
   if (learnMissingBranchPoint(observed, acted))

@@ -16,9 +16,9 @@ import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
- * How long a safekeeper must have been back before it gets a timeline. When a replaced safekeeper returns, the storage
- * controller deletes the replicas that it did not give up. That takes up to 14 s, and would also delete a timeline that
- * has just moved back there, with its WAL in remote storage.
+ * How long a safekeeper must have been back before a timeline is migrated to it. When a replaced safekeeper returns,
+ * the storage controller deletes the replicas that were left on it. That takes up to 14 s, and would also delete a
+ * timeline that has just moved back there, with its WAL in remote storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -67,8 +67,8 @@ export function startMigration(
 
 /**
  * Deletes replicas that are left over from a migration. Otherwise an interrupted storage controller would delete them
- * later, in a way that also removes the timeline's WAL from remote storage. It removes nothing if the replica is gone
- * already. Throws only the signal's reason.
+ * later, in a way that also removes the timeline's WAL from remote storage. The controller removes no WAL if the
+ * replica is already gone. Throws only if the signal is aborted.
  */
 export async function exclude(
   { cluster, timeline }: ReconcileContext,

@@ -29,7 +29,7 @@ export interface ObjectsOptions {
 }
 
 const KEPT_AFTER_HEALING_MS = 24 * 60 * 60_000;
-/** How many more scans a deleted timeline's object stays. */
+/** How many more scans must pass before the object of a deleted timeline is removed. */
 const CONFIRMING_SCANS = 2;
 
 const ACTIVE: readonly ConditionType[] = ['Reconciling', 'Stalled', 'Paused'];
@@ -61,7 +61,7 @@ export function isPartOfMassLoss(
   return trackings.isMassLoss && conditions.every(isRoutine);
 }
 
-/** Creates and removes the SafekeeperTimelines of the inventory. A failure stops no recovery. */
+/** Creates and removes SafekeeperTimelines, as `spec.inventory` asks. A failure here stops no recovery. */
 export class InventoryObjects {
   private readonly options: ObjectsOptions;
   private readonly creating = new Set<ObjectKey>();
@@ -78,7 +78,7 @@ export class InventoryObjects {
     return this.creating.has(key);
   }
 
-  /** Returns the timeline's object, which it creates if one is wanted. Throws only the signal's reason. */
+  /** Returns the timeline's object, which it creates if one is wanted. Throws only if the signal is aborted. */
   async ensure(context: ReconcileContext, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
     const { key, cluster, record, object } = context;
     const { client, cache, log } = this.options;

@@ -72,7 +72,10 @@ export class TimelineReconciler {
     return nextReconcileMs(context, judged);
   }
 
-  /** When the result is disposed, it requests an update of the cluster's status if the `TimelineRecord` has changed. */
+  /**
+   * Returns a Disposable. Disposing it requests an update of the cluster's status if the `TimelineRecord` has changed
+   * meanwhile.
+   */
   private announceChanges({ key, timelines }: ClusterRuntime, name: string): Disposable {
     const read = () => {
       const record = timelines.get(name);

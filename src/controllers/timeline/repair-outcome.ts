@@ -79,8 +79,8 @@ function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailu
 }
 
 /**
- * Whether the operator restarts the pod by itself. It leaves an unmanaged seal to a person, and other bad replicas too
- * while the storm brake is on.
+ * Whether the operator restarts the pod by itself. It leaves the restart to a person if the replica is sealed in a pod
+ * that it does not manage, and for other bad replicas while the storm brake is on.
  */
 function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
   const { protection, recovery } = context.cluster.spec;

@@ -60,8 +60,9 @@ function learnMigration(
 }
 
 /**
- * Safekeepers whose migration has begun. An earlier operator may not have stored that. So if a successor has taken a
- * place unnoticed, the storage controller is asked once more, which makes it tell the computes.
+ * Safekeepers whose migration has begun. An earlier operator process may not have stored that. So a safekeeper also
+ * counts if its successor is already a member. The storage controller is then asked once more, which makes it tell the
+ * computes.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
@@ -101,8 +102,8 @@ export function replacementEntry(
 
 /**
  * The value of `neon.safekeepers` for the compute, from the addresses that safekeepers advertise. Only safekeepers with
- * a compute advertise theirs. A missing address is derived if all others are the safekeeper's host with the same port;
- * otherwise a person has to fill in a placeholder.
+ * a compute advertise theirs. If every known address is its safekeeper's host with the same port, a missing address is
+ * derived in the same way. Otherwise a person has to fill in a placeholder.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

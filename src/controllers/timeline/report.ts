@@ -44,8 +44,8 @@ export interface ReporterOptions {
 
 /**
  * How long to wait before a refused status is written again. That is soon, because people see an outdated status
- * meanwhile. But the wait grows by `each` for every tracked timeline, so that the whole cluster causes about one write a
- * second.
+ * meanwhile. But the wait grows by `each` for every tracked timeline, so that the whole cluster causes about one write
+ * a second.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 

@@ -14,7 +14,8 @@ export const PROGRESS_INTERVAL_MS = 5_000;
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
 /**
- * The shortest interval while the compute has not reached a member. It is short, because maintenance waits for that.
+ * The shortest interval between reconciles while the compute does not stream to a member. It is short, because drains
+ * and rollouts wait until it does.
  */
 const DETACHED_MS_MIN = 2_000;
 /** The shortest interval for checking whether the compute uses the new list of safekeepers. */
@@ -30,7 +31,7 @@ const POLL_MS_EACH = 20;
  */
 const QUEUE_UNREPORTED_MS = 20_000;
 
-/** Whether the next reconcile will soon report the same progress, so that this one need not. */
+/** Whether the timeline has been queued so briefly that its status need not say so yet. */
 export function isTransientProgress({ held, waitedMs }: Judged): boolean {
   return held === 'Queued' && waitedMs < QUEUE_UNREPORTED_MS;
 }
@@ -108,7 +109,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      // A backoff has no minimum, because it is very short while commits wait.
+      // A retry's backoff is not raised to the minimum, because it is meant to be very short while commits wait.
       const waitMs = Math.max(
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,

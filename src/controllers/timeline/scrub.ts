@@ -61,7 +61,7 @@ export async function recheckDamage(
 ): Promise<DiskEvidence | undefined> {
   return await withMembers<DiskEvidence>(context, observation, signal, async (members, signal) => {
     const own = members.find((member) => member.id === id);
-    // The replica is offloaded. Wrong bytes were uploaded with it, so that damage stays.
+    // The replica is offloaded. If it had wrong bytes, they were uploaded with it, so the damage remains.
     if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
     const { walSegmentSize: size, timelineStartLsn, backupLsn = INVALID_LSN } = own.status;
     const shared = sharedSegments(members);

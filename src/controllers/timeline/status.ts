@@ -297,7 +297,9 @@ export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task
   return status?.recovery?.recipient === recipient && status.recovery.startedAt === startedAt;
 }
 
-/** Drops ids that the status's schema does not allow, because a replica's configuration may have any. */
+/**
+ * Drops ids that the status's schema does not allow, because a replica's configuration may contain any number as an id.
+ */
 function memberIds(ids: readonly SafekeeperId[]): number[] {
   return ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.memberCountMax);
 }

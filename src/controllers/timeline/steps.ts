@@ -36,7 +36,7 @@ export interface ReconcileContext extends Observer {
   readonly status: SafekeeperTimelineStatus;
   /** The last rescue that was decided, as far as the API server has stored it. */
   readonly rescue: Rescue | undefined;
-  /** Undefined without an object, or with an invalid one. */
+  /** The object's parsed spec; undefined if there is no object, or its spec is invalid. */
   readonly spec: TimelineSpec | undefined;
   readonly specProblem: string | undefined;
   readonly settings: RecoverySettings;
@@ -66,7 +66,7 @@ export interface Decision {
 export interface WantedMigration {
   readonly migration: Migration;
   readonly migrations: Migrations;
-  /** Result of `laggardsOf`. */
+  /** The new members whose WAL has to grow before the migration can finish (see `laggardsOf`). */
   readonly laggards: readonly SafekeeperId[];
 }
 
@@ -76,8 +76,8 @@ export interface Rescuing {
   /** The rescue's notes for `status.internal`; undefined if the stored notes stay. */
   readonly notes?: RescueNotes;
   /**
-   * Undefined unless the rescue is under way. `Preparing`: it will soon need a restart, and other rescues wait to share
-   * that.
+   * Undefined unless the rescue is under way. `Preparing`: it will soon need a restart, and other rescues wait so that
+   * one restart serves them all.
    */
   readonly stage?: 'Preparing' | 'Running';
   /** The member whose planned restart the rescue waits for. */
@@ -98,7 +98,7 @@ export interface Rescuing {
 export interface Acted {
   /** The plan, updated with the evidence that was read for it. */
   readonly planned: Planned;
-  /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper does not respond about its disk. */
+  /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper has not answered the checks of its disk. */
   readonly held?: Veto | 'Queued' | 'Uninspected' | 'Migrating' | undefined;
   readonly wanted?: WantedMigration | undefined;
   readonly rescuing?: Rescuing;

@@ -44,7 +44,7 @@ export interface Relation {
    * history.
    */
   readonly kind: 'Prefix' | 'Extension' | 'Other';
-  /** Up to here the log has the history's records. */
+  /** The log has the same WAL records as the history up to this LSN. */
   readonly sharedLsn: Lsn;
 }
 
@@ -167,7 +167,10 @@ export function beginsLater(log: Log, { startLsn }: Pick<History, 'startLsn'>): 
   return startLsn !== INVALID_LSN && beginOf(log) > startLsn + PAGE_HEADER_BYTES_MAX;
 }
 
-/** Whether the log is from before the timeline began again. */
+/**
+ * Whether the log begins before the history does, and so dates from before a compute or a rescue began the timeline
+ * again.
+ */
 export function beginsEarlier(log: Log, { startLsn }: History): boolean {
   const first = log.termHistory?.[0];
   return (

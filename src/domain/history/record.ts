@@ -33,7 +33,7 @@ export interface Baseline extends History {
   readonly generation: Generation;
   /** Wall time at which `endLsn` was last read as the furthest commit; 0 when that is not known. */
   readonly readAtMs: number;
-  /** Id of the last rescue, which has chosen this history. */
+  /** The id of the last rescue. That rescue chose this history. */
   readonly rescue?: string | undefined;
   /**
    * How many bytes of known commits were replaced when Neon went on with this history without a rescue. Cleared when a
@@ -105,7 +105,8 @@ export function followPageserver(
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
-  // The WAL before the baseline's start is replaced too, if the pageserver has lost it and this log ends earlier.
+  // If the new log ends before the baseline's start, the WAL in between counts as replaced too, as far as the
+  // pageserver has lost it.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
@@ -121,7 +122,7 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
     return known;
   const endLsn = all
     .filter((log) => beginsEarlier(log, known))
-    // A safekeeper saves its commit position only every five minutes, so all of its WAL may have been committed.
+    // Treat all of the old replica's WAL as committed. A safekeeper saves its commit position only every five minutes.
     .map((log) => historyOf({ ...log, commitLsn: log.flushLsn }))
     .filter((old) => all.some((log) => hasWal(log) && beginsLater(log, old)))
     .reduce((far, old) => maxLsn(far, old.endLsn), known.startLsn);
@@ -229,7 +230,10 @@ export function withReplacedSpan(before: Baseline | undefined, next: Baseline): 
   return { ...next, replacedSpan: { fromLsn, untilLsn: before.endLsn, untilMs: lastCommitSeenMs(before) } };
 }
 
-/** Wall time at which the highest commit was first read. Without a fingerprint there, only the last read is known. */
+/**
+ * Wall time at which the baseline's highest commit was first read. Only a fingerprint at that LSN has this time, so
+ * without one the time of the last read is used.
+ */
 export function lastCommitSeenMs({ fingerprint, endLsn, readAtMs }: Baseline): number {
   return fingerprint?.lsn === endLsn ? fingerprint.readAtMs : readAtMs;
 }

@@ -2,8 +2,8 @@ import { INVALID_LSN, type Lsn, minLsn } from '../lsn.ts';
 import type { TermHistory } from '../term.ts';
 
 /**
- * Up to where two logs that both reach `endLsn` were written by the same leaders, and so must have the same bytes. 0
- * when they have no term in common.
+ * The LSN up to which two logs were written by the same leaders, and so must have the same bytes. Both logs must reach
+ * `endLsn`. 0 when they have no term in common.
  */
 export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Lsn {
   const differing = one.findIndex(({ term, lsn }, index) => other[index]?.term !== term || other[index].lsn !== lsn);

@@ -26,7 +26,7 @@ export function findRepairs(
   isBraked = false,
   isByPerson = false,
 ): Map<number, { timelines: string[]; cause: Reason | undefined }> {
-  // Rescues wait while another one is about to need a restart too, because one restart can serve them all.
+  // A rescue's restart waits while another rescue is about to need one too, because one restart can serve them all.
   const isGathering = records.some(({ verdict }) => verdict?.rescue === 'Preparing');
   const allowed = records.filter(({ verdict }) => {
     if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
@@ -99,8 +99,8 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
 }
 
 /**
- * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. While it is away, only replicas that
- * lack commits are left to elect a leader.
+ * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. While that safekeeper is away, only
+ * replicas that lack commits are left to elect a leader.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
@@ -210,7 +210,7 @@ export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId)
   return names;
 }
 
-/** What the next `restore` of this safekeeper may do because a person has decided so. */
+/** The repairs that may lose commits, and that a person has allowed the next `restore` of this safekeeper to make. */
 export function acceptedLosses(records: Iterable<JudgedTimeline>, id: SafekeeperId): AcceptedRepair[] {
   const all = [...records];
   const isInGroup = findRestartGroup(all).includes(id);

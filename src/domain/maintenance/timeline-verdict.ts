@@ -12,16 +12,16 @@ export interface TimelineVerdict {
   /** The members: one set, or two in a joint configuration. Empty while the members are not known. */
   readonly sets: readonly Ids[];
   /**
-   * The number of members. If they are unknown, it counts every safekeeper that may be one, and is odd and at least
-   * three.
+   * The number of members. If the members are unknown, this counts every safekeeper that may be one, rounded up to an
+   * odd number of at least three.
    */
   readonly memberCount: number;
   /** `witnesses`: reachable members with an intact replica. `serving`: members that may be serving a compute. */
   readonly witnesses: Ids;
   readonly serving: Ids;
   /**
-   * `having`: safekeepers that reported a replica. `unanswered`: those that gave no usable response. Their timeline
-   * lists are compared with these, to notice when the verdict is out of date.
+   * `having`: safekeepers that reported a replica. `unanswered`: those that gave no usable response. Later scans
+   * compare the safekeepers' lists of timelines with these two fields, to notice when the verdict is out of date.
    */
   readonly having: Ids;
   readonly unanswered: Ids;
@@ -85,7 +85,7 @@ export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids
   return witnesses.filter((id) => !detached.includes(id));
 }
 
-/** What decisions about a whole safekeeper know of each timeline. */
+/** What the rules about stopping or repairing a safekeeper know of each timeline. */
 export interface JudgedTimeline {
   readonly name: { readonly key: string };
   readonly verdict: TimelineVerdict | undefined;

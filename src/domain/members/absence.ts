@@ -22,7 +22,7 @@ export interface Past {
   readonly wasSeen: boolean;
 }
 
-/** Monotonic times in ms. */
+/** The current monotonic time and the grace period, in ms. */
 export interface Grace {
   readonly nowMs: number;
   readonly gracePeriodMs: number;
@@ -73,7 +73,7 @@ export function isDisappearing(
 
 /** What is known of where a timeline exists, apart from the reads of its replicas. */
 export interface Whereabouts {
-  /** The storage controller lists it. */
+  /** Whether the storage controller lists the timeline. */
   readonly isNamed: boolean;
   /** All safekeepers are known and have listed their timelines, and no list has this one. */
   readonly isListedNowhere: boolean;
@@ -84,8 +84,9 @@ export interface Whereabouts {
 }
 
 /**
- * Whether the operator may forget the timeline: no safekeeper has it, and it was deleted, or has no object and never
- * was on one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
+ * Whether the operator may forget the timeline. No safekeeper may have it. In addition it must have been deleted, or
+ * else have no object and never have been on one of the current safekeepers. A timeline that is missing for any other
+ * reason raises an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
   const mayHaveIt = ({ id, state, status }: Replica) =>
@@ -112,8 +113,8 @@ export interface DeletionQuery {
 
 /**
  * The request to send to the storage controller before a loss raises an alarm, or undefined if none is needed.
- * Safekeepers forget deletions, but the controller does not. Without generations it does not even tell them of a
- * deletion.
+ * Safekeepers forget deletions, but the controller does not. Without generations the controller does not even tell the
+ * safekeepers of a deletion.
  */
 export function deletionQuery(
   reads: Observation,

@@ -5,7 +5,8 @@ import { type Answer, answersOf, type Observation, type Reading } from '../obser
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 
-// "Deleted means deleted" in docs/internals/recovery.md.
+// Recognizes deleted timelines, so that they are never restored ("Deleted means deleted" in
+// docs/internals/recovery.md).
 
 /**
  * Safekeepers whose response "deleted" counts, whether they give it now or gave it before. It does not count if the

@@ -45,8 +45,8 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 }
 
 /**
- * Evidence that declared members are out of date: another safekeeper takes part in the timeline, or may. A replica that
- * was merely left over from a move has nothing that the members lack.
+ * Looks for evidence that the declared members are out of date: another safekeeper takes part in the timeline, or may.
+ * A replica that was merely left over from a move is no such evidence, because it has no WAL that the members lack.
  */
 function contradiction(
   declared: readonly SafekeeperId[],
@@ -107,7 +107,10 @@ function fromCompute(
   return areAllSeen ? { kind: 'Members', members: plainMembers(holders) } : undefined;
 }
 
-/** The last complete set of members stays valid when the cluster grows, unless another safekeeper has the timeline. */
+/**
+ * Derives the members from the last time that all of them had the timeline. That set stays valid when the cluster
+ * grows, unless another safekeeper has the timeline.
+ */
 function fromMemory(
   { lastWhole = [], unlisted = [], cluster, replacements }: MemberSources,
   holders: readonly SafekeeperId[],

@@ -28,8 +28,8 @@ export function knownMembers(
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
-  // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. The
-  // three must be in step: one that lags may be left over from a move by hand, and then the fourth has acknowledged the
-  // WAL that it lacks.
+  // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. That
+  // holds only if the three have the same WAL or all have a compute. One that lags may be left over from a move by
+  // hand, and the fourth would then be a member that has lost acknowledged WAL.
   return everybody?.length === 4 && listedBy.length === 3 && isReported && isInStep === true ? listedBy : undefined;
 }

@@ -3,7 +3,7 @@ import type { Membership } from '../membership.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import type { Replacements } from './replacement.ts';
 
-/** Sources of the members when the replicas have no configuration (generation 0). */
+/** The evidence from which the members are derived when the replicas have no configuration (generation 0). */
 export interface MemberSources {
   /** `spec.members` of the timeline. */
   readonly declared: readonly SafekeeperId[] | undefined;
@@ -46,7 +46,7 @@ export interface MemberSources {
 export interface Members {
   readonly all: readonly SafekeeperId[];
   readonly sets: readonly (readonly SafekeeperId[])[];
-  /** Sent with a pull; generation 0 when there is none. */
+  /** The membership configuration, which is sent with a pull. Its generation is 0 if the timeline has none. */
   readonly membership: Membership;
   /**
    * New members of a joint configuration that still have the tombstone of an earlier exclusion. They have neither

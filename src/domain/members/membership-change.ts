@@ -69,7 +69,10 @@ export function dueDelivery(
   return unchangedForMs(input, members) >= gracePeriodOf(input) ? missed : undefined;
 }
 
-/** Waits for the rest of a membership change. After `unknownTimeout` without a change a person is needed. */
+/**
+ * Waits for a membership change to reach the remaining members. If nothing changes for `unknownTimeout`, a person is
+ * needed.
+ */
 export function planPendingMembership(
   input: PlanInput,
   members: Members,
@@ -148,8 +151,8 @@ export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]):
 }
 
 /**
- * A member that responds that the timeline was deleted. A safekeeper that is added again after it was removed also
- * responds so, until it gets the timeline; it does not count.
+ * A member that responds that the timeline was deleted. A safekeeper that was removed and is being added again does not
+ * count, because it responds the same until it gets the timeline.
  */
 export function findDeleted({ unseeded = [] }: Members, replicas: readonly Replica[]): Replica | undefined {
   return replicas.find(({ id, state }) => state === 'Deleted' && !unseeded.includes(id));

@@ -28,8 +28,8 @@ export interface Migration {
    */
   readonly target: readonly SafekeeperId[];
   /**
-   * New members that may have lost the timeline since the change began. Only a recovery may fill them: the storage
-   * controller would copy it without a fence, although they may have acknowledged WAL and voted.
+   * New members that may have lost the timeline since the change began. Only a recovery may restore their replicas. The
+   * storage controller would copy the timeline without a fence, although they may have acknowledged WAL and voted.
    */
   readonly empty: readonly SafekeeperId[];
   /**
@@ -55,7 +55,7 @@ export interface MigrationInput {
    * Whether a new member has lost nothing: it has an intact replica, or still has the tombstone of its last exclusion.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
-  /** Whether too few of the new members have the timeline for a recovery to fill an empty one. */
+  /** Whether so few of the new members have the timeline that no recovery could restore it on one that has lost it. */
   readonly isStuck: boolean;
   /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
   readonly mayRemoveMember: (id: SafekeeperId) => boolean;
@@ -113,7 +113,7 @@ export function planMigration(input: MigrationInput): Migration | undefined {
 
 /**
  * Members of `target` whose WAL has to grow before the storage controller can finish, because it waits until a majority
- * has the most advanced log. Empty while a compute is connected, which sends them the rest.
+ * has the most advanced log. Empty while a compute is connected, because that compute sends them the missing WAL.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

@@ -7,8 +7,8 @@ import { findTakenPlace, replaceMembers, type Replacements } from './replacement
 
 const NOBODY: Replacements = new Map();
 /**
- * The configuration of the highest generation is binding. Without one the custom resource decides. Members are never
- * guessed ("Generations" in docs/internals/recovery.md).
+ * Determines a timeline's members. The configuration with the highest generation is binding. Without a configuration,
+ * the custom resources decide. Members are never guessed ("Generations" in docs/internals/recovery.md).
  */
 export function resolveMembers(observation: Observation, sources: MemberSources): MemberResolution {
   const answered = answersOf(observation);

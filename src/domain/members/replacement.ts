@@ -20,7 +20,7 @@ interface Sources {
 }
 
 export interface Replaced<Some extends Sources> {
-  /** Without the responses of replaced safekeepers. */
+  /** The observation without the responses of replaced safekeepers. */
   readonly observation: Observation;
   readonly sources: Some;
   /** Former members of this timeline, which must never respond for it again. */
@@ -67,7 +67,7 @@ export function replaceMembers<Some extends Sources>(
   const former = [...replacements.keys()].filter(
     (id) =>
       (known.includes(id) || before.includes(id)) &&
-      // Until its successor has the timeline, a safekeeper that runs is a member like before.
+      // A replaced safekeeper that still runs stays a member until its successor has the timeline.
       (hasMoved(id) || hasTimeline(replacements.get(id)) || findReturned([id], observation) === undefined),
   );
   if (former.length === 0) return { observation, sources, former };

@@ -14,7 +14,7 @@ export interface ArchivedReplica extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The most advanced witness at the final read. */
+/** The witness with the most advanced log, at the last read before the archive is installed. */
 export interface ComparedDonor extends LogEnd {
   readonly id: SafekeeperId;
   readonly termHistory: TermHistory;
@@ -22,7 +22,7 @@ export interface ComparedDonor extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The archive must hold everything that the most advanced witness has, whose log ends at `witness`. */
+/** Objects if the archive's log ends before `witness`, the end of the most advanced witness's log. */
 export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: SafekeeperId): string | undefined {
   if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
   return (
@@ -31,12 +31,12 @@ export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: Safekeepe
   );
 }
 
-/** All checks before the archive may be installed. */
+/** Runs all checks on the archive, and returns the first objection to installing it. */
 export function refuseArchive(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
   return archiveBehind(archive, donor, donor.id) ?? otherHistory(archive, donor);
 }
 
-/** Whether archive and peers belong to different histories. */
+/** Objects if the archive and the peers belong to different histories. */
 function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
   if (archive.generation > donor.generation) {
     return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;

@@ -130,7 +130,9 @@ function doubt(replicas: readonly Replica[], whyHollow: (witness: Witness) => st
   });
 }
 
-/** Whether a compute has created the timeline anew, with WAL that begins where a pageserver ended. */
+/**
+ * Whether a compute has created the timeline again. Its WAL then begins later, at the position that the pageserver had.
+ */
 export function isCreatedAgain({ timelineStartLsn }: Log, { startLsn }: Baseline): boolean {
   return startLsn !== INVALID_LSN && timelineStartLsn > startLsn;
 }

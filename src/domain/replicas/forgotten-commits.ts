@@ -25,7 +25,7 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Nothing is owed if no pageserver is known, because no rescue could then accept the loss and clear the debt.
+  // Add no owed LSN if no pageserver is known, because no rescue could then accept the loss.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;

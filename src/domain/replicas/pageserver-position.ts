@@ -8,7 +8,10 @@ import { isWitness, type Replica } from './replica-state.ts';
 
 // Judges replicas by what the pageserver has ("The pageserver's position" in docs/internals/histories.md).
 
-/** Whether the pageserver can go on from this replica, and a compute start on it. */
+/**
+ * Whether the replica's WAL covers the pageserver's position, so that the pageserver can go on reading from it, and a
+ * compute can start on it.
+ */
 export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {
   return describeMisfit(status, ingested) === undefined;
 }

@@ -9,11 +9,15 @@ import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
 import { beginsEarlier, forkBetween, historyOf } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// Refills of hollow replicas by a compute. A compute that uses no generations creates a lost replica again, empty. If
-// the timeline has no generations, the compute also refills the replica, which meanwhile votes without its history. But
-// if the compute still counts an old acknowledgement of that replica, it sends nothing until a fence makes it forget
-// that. If the timeline has generations, the new replica has none, so it neither votes nor gets WAL. Once a fence is
-// raised its vote does no harm, and the operator sends it the timeline's configuration.
+// How a compute refills a hollow replica. A compute that uses no membership generations creates a lost replica again,
+// empty.
+//
+// If the timeline has no generations, the compute also sends that replica the WAL, and the replica votes meanwhile
+// although it lacks commits. But if the compute still counts an old acknowledgement of that replica, it sends nothing
+// until a fence makes it forget that.
+//
+// If the timeline has generations, the new replica has none, so it neither votes nor gets WAL. After a fence its vote
+// can do no harm, and the operator sends it the timeline's configuration.
 
 /**
  * Keeps a replica hollow until it has everything that was committed at the previous read. Until then its vote could
@@ -33,8 +37,8 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Keeps replicas hollow while all witnesses were hollow before. A timeline with unknown members has no baseline, and if
- * all its replicas went back, passing their old positions proves nothing.
+ * Keeps all witnesses hollow if each of them was hollow at the previous read. A timeline with unknown members has no
+ * baseline. If all its replicas went back in time, it proves nothing that they pass their old positions again.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -115,8 +119,9 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
 }
 
 /**
- * Whether every other member has the log of a leader that was elected after the fence, and so everything that the lost
- * replica ever acknowledged. Later commits reach all of them too, because the hollow replica acknowledges nothing.
+ * Whether every other member has the log of a leader that was elected after the fence. Each of them then has everything
+ * that the lost replica ever acknowledged. Later commits reach all of them too, because the hollow replica acknowledges
+ * nothing.
  */
 function areBehind(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);

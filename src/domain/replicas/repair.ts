@@ -4,8 +4,8 @@ import type { Planned } from '../recovery/recovery-plan.ts';
 import { isConnected } from '../recovery/fence.ts';
 
 /**
- * The member whose replica only `restore` can replace, while its safekeeper is stopped: one that is there but bad, or one
- * that safekeepers cannot pull. Undefined unless the others are enough witnesses without it.
+ * The member whose pod has to be restarted, because only `restore` can replace its replica: the replica exists but is
+ * bad, or safekeepers cannot pull it. Undefined unless the other members are enough witnesses.
  */
 export function repairTarget(planned: Planned): SafekeeperId | undefined {
   const { members, replicas, plan } = planned;

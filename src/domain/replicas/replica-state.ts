@@ -22,14 +22,16 @@ export interface Replica {
    * count.
    */
   readonly status: ReplicaStatus | undefined;
-  /** Why it is not Present, for people; empty when it is. */
+  /** A message that says why the replica is not `Present`; empty if it is. */
   readonly message: string;
   /**
    * Set for a lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull
    * can replace it.
    */
   readonly mayBeUnloaded?: boolean;
-  /** A new member without the timeline, which has probably never had it. For the rules it counts as lost. */
+  /**
+   * Set for a new member that lacks the timeline, and has probably never had it. The rules treat its replica as lost.
+   */
   readonly isAwaited?: boolean;
 }
 
@@ -146,8 +148,9 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
 
 /**
  * Says how the replica went back since an earlier read, if it did: an older disk was put back, or it was lost and
- * created again. The commit position is compared first, because no leader undoes a commit. Term and log start may show
- * nothing: a compute that has been elected several times gives a new replica its current term and the start of its log.
+ * created again. The commit position is compared first, because no leader undoes a commit. The term and the start of
+ * the log may look unchanged, because a compute that has been elected several times gives a new replica its current
+ * term and the start of its own log.
  */
 function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
   if (before === undefined) return undefined;

@@ -4,9 +4,9 @@ import type { Generation } from '../membership.ts';
 import type { Term } from '../term.ts';
 import type { Positions } from './timeline-facts.ts';
 
-// A replica in a safekeeper's summary of all its timelines, which costs far less than reading each status. A summary
-// lacks the term history, and its parts are read at different moments. So it only selects the timelines whose statuses
-// are read early, and decides nothing.
+// One replica's entry in a safekeeper's summary of all its timelines. Reading the summary costs far less than reading
+// each status. But it lacks the term history, and its parts are read at different moments. So it only selects the
+// timelines whose statuses are read early, and decides nothing.
 
 export interface ReplicaSummary {
   readonly generation: Generation;

@@ -6,7 +6,8 @@ import { RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { hasStreamingSurvivor } from '../recovery/unfenced-copy.ts';
 import type { Replica } from './replica-state.ts';
 
-// A sealed replica is lost, and no pull can take its place: `restore` replaces it when its safekeeper restarts.
+// Plans for sealed replicas. A sealed replica counts as lost, but no pull can replace it. `restore` replaces it when
+// its safekeeper restarts.
 
 /**
  * The plan for a sealed replica; undefined for any other. Call it only when `restore` would be able to copy.

@@ -24,8 +24,9 @@ export function findDetached(
 }
 
 /**
- * A replica that takes no WAL although a compute streams: after a full disk, for example, a safekeeper goes on
- * responding, but writes nothing until it is restarted. Its timeline has one replica less than it seems.
+ * The plan for a *stuck* replica, one that accepts no WAL although a compute streams. After a full disk, for example, a
+ * safekeeper goes on responding, but writes nothing until it is restarted. Its timeline then has one replica less than
+ * it seems.
  */
 export function planStuck(
   { memory, policy, nowMs }: Pick<PlanInput, 'memory' | 'policy' | 'nowMs'>,
@@ -35,8 +36,8 @@ export function planStuck(
   // A lag means nothing without a compute, because only a compute brings a replica up to date.
   if (!replicas.some(({ status }) => status.compute === 'Streaming')) return undefined;
   const stuck = replicas.flatMap(({ id, status }) => {
-    // After a replacement, a replica without a compute is not stuck: the compute may still have the old list, without
-    // the successor.
+    // After `spec.replace`, a replica without a compute is not stuck: the compute may still have the old list of
+    // safekeepers, without the successor.
     if (former.length > 0 && status.compute === 'None') return [];
     const sinceMs = memory.positions.get(id)?.stuckSinceMs;
     return sinceMs === undefined ? [] : [{ id, sinceMs, compute: status.compute }];

@@ -20,9 +20,9 @@ import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
 type Ids = readonly SafekeeperId[];
 
-/** The facts that most timelines of a cluster have in common. */
+/** What is known about a timeline's members. Most timelines of a cluster have the same values here. */
 export interface MemberFacts {
-  /** Empty while they are not known. */
+  /** The timeline's members; empty while they are not known. */
   readonly members: Ids;
   /** The members when all of them last had the timeline. */
   readonly membersWhenWhole: Ids;
@@ -133,7 +133,7 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
   };
 }
 
-/** The positions after a judged observation. */
+/** Updates the baseline and the replicas' positions from a judged observation. */
 export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, foreignLsn?: Lsn): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);

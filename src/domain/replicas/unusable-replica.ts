@@ -52,8 +52,9 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
 }
 
 /**
- * The plan for a replica that has been "being created" for the whole grace period. The request for the copy was cut off
- * during the installation, and the safekeeper does not load the timeline until it is restarted.
+ * The plan for a replica that its safekeeper has reported as "being created" for the whole grace period. The request
+ * for the pull was cut off while the copy was being installed, and the safekeeper does not load the timeline until it
+ * is restarted.
  */
 export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const { observation, memory, nowMs } = input;

@@ -63,7 +63,10 @@ export function doubtAt(wallTimeMs: number): string {
   return Math.floor(wallTimeMs).toString(16).padStart(NO_RESCUE.length, '0');
 }
 
-/** Puts branches in doubt, in place of any earlier doubt about them. If there are too many to store, they count as lost. */
+/**
+ * Marks branches as in doubt, replacing any earlier doubt about them. If there are too many to store, they count as
+ * lost.
+ */
 export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id));
   const doubted = new Map([...facts.doubted, ...added.map((id) => [id, doubt] as const)]);
@@ -115,8 +118,8 @@ export function forkOfPageserver(
 }
 
 /**
- * The position of the first election before `owedLsn` that no operator has seen. That election may have been held on old disks,
- * and a pageserver that has restarted takes the WAL of either history.
+ * The LSN of the first election before `owedLsn` that no operator has seen. That election may have been held on old
+ * disks, and a pageserver that has restarted accepts the WAL of either history.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;

@@ -67,7 +67,7 @@ export function branchesBeyond(pageserver: PageserverAnswer, lsn: Lsn) {
   return pageserver.kind === 'Position' ? (pageserver.branches ?? []).filter((branch) => branch.lsn > lsn) : [];
 }
 
-/** The branches that a rescue has lost in the end, when the old history is back up to `keptLsn`. */
+/** The branches that are lost at the end of a rescue, once the old history's WAL is back up to `keptLsn`. */
 export function lostBranchesAfter(
   pageserver: PageserverAnswer,
   {
@@ -84,7 +84,7 @@ export function lostBranchesAfter(
   return [...new Set([...beyond, ...(replacedBytes > 0n ? planned : [])])].sort().slice(0, LOST_BRANCHES_MAX);
 }
 
-/** The branch in which a person is advised to go on, where the timeline itself cannot. */
+/** The id of the branch that a person is advised to create when the timeline itself cannot go on. */
 export function advisedBranchOf({ timelineId }: TenantTimelineId, lsn: Lsn): string {
   return createHash('sha256')
     .update(`${timelineId} ${formatLsn(lsn)}`)

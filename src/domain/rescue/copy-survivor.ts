@@ -67,8 +67,8 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a replica that would win an election against the witnesses. Only its higher generation keeps it out of their elections,
- * and the ordinary plan would give the witnesses that generation.
+ * Removes a replica that would win an election against the witnesses. So far only its higher generation keeps it out of
+ * their elections, and `planRecovery` would give the witnesses that generation.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -85,7 +85,7 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
   if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
-  // The witnesses' logs are compared too: they have all terms, and the baseline only the last ones.
+  // Compare with the witnesses' logs too. They have all terms, whereas the baseline has only the last few.
   const isOther = (log: Log) =>
     relate(baseline, log).kind === 'Other' ||
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);
@@ -94,7 +94,10 @@ function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueSt
   return first === undefined || isRepairedNext || managed.includes(first.id) ? undefined : remove(input, first);
 }
 
-/** Whether the replica has another history that would win an election against the survivor. It has to go before the first copy. */
+/**
+ * Whether the replica has another history that would win an election against the survivor. Such a replica has to be
+ * removed before the first copy.
+ */
 function outranks({ baseline }: RescueInput, { status }: Replica, { status: survivor }: Replica): boolean {
   if (baseline === undefined || status === undefined || survivor === undefined) return false;
   return relate(baseline, status).kind === 'Other' && compareLogEnds(status, survivor) > 0;

@@ -51,7 +51,9 @@ export function parseDecision(text: string): RescueDecision {
   };
 }
 
-/** `cancel` counts whatever other words there are, because it gives nothing up. */
+/**
+ * The order that the annotation's words give. `cancel` wins over any other words, because cancelling gives up no WAL.
+ */
 function orderOf(id: string, words: readonly string[]): RescueOrder {
   if ([id, ...words].includes('cancel')) return 'Cancel';
   const [order, another] = words.filter((word) => !TERM_OF_PLAN.test(word));
@@ -98,7 +100,8 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
     lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
-    // The pageserver has to stand still. If it advances without any replica here, other safekeepers serve the timeline.
+    // Without a survivor, the pageserver must have stopped advancing. If it advances although no member has a replica,
+    // other safekeepers are serving the timeline.
     (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
   );

@@ -19,7 +19,7 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   readonly positionUnmovedMs: number;
 }
 
-/** A compute that has more WAL sends some within this time. */
+/** A compute that has more WAL to send sends some of it within this time. */
 export const REFILL_STALL_MS = 5_000;
 
 /**

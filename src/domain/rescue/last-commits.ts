@@ -7,7 +7,7 @@ import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.t
 
 /** The last read in which the operator saw a quorum of the replicas and no writing compute. */
 export interface Rest {
-  /** Wall time. */
+  /** Wall time of that read. */
   readonly atMs: number;
   readonly endLsn: Lsn;
 }

@@ -4,9 +4,9 @@ import type { Lsn } from '../lsn.ts';
 // What a rescue has to know of the pageserver.
 
 export interface PageserverPosition extends Ingested {
-  /** The lowest position that a shard would have after a crash. */
+  /** The lowest position that any shard would go back to in a crash of its pageserver. */
   readonly uploadedLsn: Lsn;
-  /** Whether no shard would go back in a crash. */
+  /** Whether every shard has uploaded all that it has read, so that a crash would take none back. */
   readonly isUploaded: boolean;
   /**
    * Whether Postgres can start at this position. It can if the pageserver knows the previous WAL record, or if the

@@ -8,7 +8,7 @@ import type { Seed } from './seed.ts';
 
 /** What the file name of a partial segment says about the replica that uploaded it. */
 export interface UploadedLog {
-  /** The term that wrote its last WAL record. */
+  /** The term that wrote the replica's last WAL record. */
   readonly term: Term;
   readonly flushLsn: Lsn;
   readonly commitLsn: Lsn;

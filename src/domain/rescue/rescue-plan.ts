@@ -20,7 +20,8 @@ import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-posi
 import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed } from './seed.ts';
 
-// What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/rescue.md).
+// Plans a rescue: what is left of a timeline whose quorum is lost, and at which LSN it would go on ("A rescue" in
+// docs/internals/rescue.md).
 
 /** What a rescue knows in addition to the input of `planRecovery`. */
 export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
@@ -36,7 +37,10 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
    * if no safekeeper could check.
    */
   readonly remoteLsn: Lsn | undefined;
-  /** Whether the record at the pageserver's position ends after the relay's WAL, by the length in its header. */
+  /**
+   * Whether the WAL record at the pageserver's position is incomplete: by the length in its header, it ends after the
+   * relay's WAL.
+   */
   readonly isNextRecordCut?: boolean | undefined;
   /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
   readonly membership: Membership | undefined;
@@ -93,7 +97,7 @@ export type RescueRefusal =
   | 'BranchPointLost';
 
 export interface RescuePlan {
-  /** 12 hex digits. */
+  /** The plan's id, which a decision has to name. It has 12 hex digits. */
   readonly id: string;
   /** The replica that is copied. Without one the timeline goes on at the pageserver's position. */
   readonly survivor: SafekeeperId | undefined;
@@ -109,11 +113,11 @@ export interface RescuePlan {
   readonly lostBranches: readonly TimelineId[];
   /** The furthest position that is known to have been committed. */
   readonly committedLsn: Lsn;
-  /** Undefined when no pageserver was asked. */
+  /** The pageserver's position; undefined if no pageserver was asked. */
   readonly pageserverLsn: Lsn | undefined;
   /** See {@link RescueInput.remoteLsn}. */
   readonly remoteLsn: Lsn | undefined;
-  /** Whether `restore` looks for partial segments before the seeds are planted. */
+  /** Whether `restore` looks for partial segments before the seeds are created. */
   readonly readsPartialSegments: boolean;
   /** Whether a compute has shown its term to a replica since the loss. A compute cannot do that on a sealed replica. */
   readonly hasCompute: boolean;
@@ -259,7 +263,7 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
     status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
-  // What was known before the history was replaced is counted in replacedBytes.
+  // If the history was replaced, commits of the old one are not counted here, because `replacedBytes` has them.
   if (baseline?.replacedBytes !== undefined) return ofReplicas;
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
@@ -378,7 +382,10 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
   )?.id;
 }
 
-/** Whether a compute has written its history to the replica since the loss: it is connected, or has created the replica. */
+/**
+ * Whether a compute has written its term history to the replica since the loss: it is connected, or has created the
+ * replica.
+ */
 export function showsCompute(status: ReplicaStatus): boolean {
   const { termHistory, term, computes, hasMetCompute } = status;
   return hasMetCompute === true && termHistory?.at(-1)?.term === term && (computes > 0 || !hasWal(status));

@@ -12,8 +12,8 @@ import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
 import { abandon, enter, retire } from './transitions.ts';
 
-// The next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each follows from what is observed now
-// and from what the status has stored, so another operator goes on where one has crashed.
+// Chooses the next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each step follows from
+// what is observed now and from what the status has stored, so after a crash the next operator can go on.
 
 /** Refusals after which the timeline cannot go on under its id. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);
@@ -106,7 +106,7 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const { pageserver, decision, ancestry } = input;
   if (!isUnderWay(rescue)) return undefined;
   const isCancelled = decision?.order === 'Cancel' && decision.id === rescue.id && mayCancel(rescue);
-  // A conflict overrules the decision, which knew nothing of a second history.
+  // Abandon the rescue if a second history has turned up, because the person decided without knowing of it.
   const isOverruled = input.baseline?.conflict !== undefined;
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');

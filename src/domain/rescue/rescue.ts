@@ -49,7 +49,10 @@ export interface SurvivorFacts extends CommonFacts {
 export type Detour = Pick<PageserverFacts, 'term' | 'compute' | 'keepsEmptyRecords'> & Replay;
 
 export type SurvivorPhase =
-  /** The pageserver uploads its position, if a crash would take it to WAL that the survivor lacks. No replica has been changed. */
+  /**
+   * The pageserver uploads its position, if a crash would take it back to WAL that the survivor lacks. No replica has
+   * been changed yet.
+   */
   | { readonly phase: 'Uploading' }
   /**
    * The survivor ended at `lsn`, which is at least `keepLsn`, and the baseline is now its history. `planRecovery`
@@ -77,7 +80,7 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
    * writes to the seeds.
    */
   readonly lastCommits: Fingerprint | undefined;
-  /** Undefined while no running compute has shown itself. */
+  /** What is known of a running compute; undefined while none has connected to a seed. */
   readonly compute: ComputeState | undefined;
   /**
    * Whether the last WAL records before `lsn` change no data. The pageserver never uploads such records, so the rescue
@@ -90,8 +93,8 @@ export type PageserverPhase =
   /** The pageserver uploads its position. Remote storage may still have later WAL, so `lsn` is not final. */
   | { readonly phase: 'Uploading' }
   /**
-   * The pageserver was before `keepLsn`, and `source` had sound WAL up to there. The pageserver takes that WAL, and no replica is
-   * replaced meanwhile.
+   * The pageserver was behind `keepLsn`, and `source` had sound WAL up to there. The pageserver reads that WAL, and no
+   * replica is replaced meanwhile.
    */
   | ({ readonly phase: 'Feeding'; readonly source: SafekeeperId } & Replay)
   /**
@@ -102,8 +105,8 @@ export type PageserverPhase =
   /** Remote storage has WAL from `lsn` to `remoteLsn`. One member is the relay that serves this WAL to the pageserver. */
   | { readonly phase: 'Replaying'; readonly remoteLsn: Lsn }
   /**
-   * Remote storage has nothing more to give, and the pageserver uploads the position for the seeds. The rescue can no longer be
-   * cancelled. The status shows this phase as `Uploading`.
+   * The rescue is done with remote storage, and the pageserver uploads the position at which the seeds will begin. The
+   * rescue can no longer be cancelled. The status shows this phase as `Uploading`.
    */
   | { readonly phase: 'Finalizing' }
   /** The pageserver stood at `lsn`, and had uploaded all data before it. Every member gets a seed there. */
@@ -113,7 +116,10 @@ export type PageserverPhase =
    * and the seeds name it as their writer before it is fenced.
    */
   | ({ readonly phase: 'Resuming' } & Replay)
-  /** The shards were level, and Postgres could not start at their position. The rescue writes one WAL record at `lsn`. */
+  /**
+   * All shards were at the same position, and Postgres could not start there. The rescue writes one WAL record at
+   * `lsn`.
+   */
   | ({ readonly phase: 'Appending' } & Replay & OwnRecord)
   /** A majority had the seeds, and reached the pageserver's position. The baseline begins at `lsn`. */
   | ({ readonly phase: 'Done' } & Replay & OwnRecord)
@@ -208,7 +214,7 @@ export function replacesReplicas({ phase }: Rescue): boolean {
   return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);
 }
 
-/** A rescue can be cancelled until it copies the survivor, or until remote storage has nothing more to give. */
+/** A rescue can be cancelled until it copies the survivor, or until it is done with the WAL in remote storage. */
 export function mayCancel(rescue: Rescue): boolean {
   return ['Uploading', 'Feeding', 'Probing', 'Replaying'].includes(rescue.phase) && !hasReplayed(rescue);
 }
@@ -223,7 +229,7 @@ export function msInPhase({ wallTimeMs }: { readonly wallTimeMs: number }, { sin
  */
 const RESCUE_MS_MAX = 15 * 60_000;
 
-/** Whether the rescue has lasted so long that a person may give the timeline up for a branch. */
+/** Whether the rescue has lasted so long that a person may give up the timeline, and go on in a new branch. */
 export function isOverlong({ wallTimeMs }: { readonly wallTimeMs: number }, rescue: Rescue): boolean {
   return isUnderWay(rescue) && Math.abs(wallTimeMs - rescue.startedMs) >= RESCUE_MS_MAX;
 }

@@ -17,19 +17,20 @@ import type { RescueStep } from './steps.ts';
 import { COMPUTE_RECONNECT_MS, learnWriter, nameWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
 
-// The phases in which a timeline goes on from the pageserver: it gets all WAL that is left, uploads, and the members get seeds.
+// The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
+// seeds.
 
 type Reseeding = PageserverRescueIn<'Uploading' | 'Feeding' | 'Probing' | 'Replaying' | 'Finalizing' | 'Seeding'>;
 type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 
-/** What these phases see, once the pageserver and all members have responded. */
+/** The input of each phase in this file, once the pageserver and all members have responded. */
 interface Scene<Current extends Reseeding = Reseeding> {
   readonly input: RescueInput;
   readonly rescue: Current;
   readonly position: PageserverPosition;
   readonly present: readonly Present[];
   readonly replicas: readonly Holder[];
-  /** The replica that this phase plants. */
+  /** The replica that this phase creates. */
   readonly seed: Seed;
 }
 
@@ -57,7 +58,7 @@ const REPLAY_UNMOVED_MS = 60_000;
 /** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
 const POD_AGE_MAX_MS = 15_000;
 
-/** The pageserver uploads its position, which is at least what the decision keeps. */
+/** The pageserver uploads its position, which has to be at least `keepLsn`. */
 export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   const { input, rescue, position } = scene;
   const { lowestLsn: lsn } = position;
@@ -77,7 +78,10 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   );
 });
 
-/** The pageserver takes the WAL of a replica that is not copied. The baseline proves that this WAL was committed. */
+/**
+ * The pageserver reads the WAL of the source, a replica that is not copied. The baseline proves that this WAL was
+ * committed.
+ */
 export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
   const source = sourceOf(scene);
@@ -124,7 +128,7 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   });
 });
 
-/** The pageserver uploads the final position, once remote storage has nothing more to give. */
+/** The pageserver uploads its final position, once the rescue is done with remote storage. */
 export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { input, rescue, position, present } = scene;
   const { lowestLsn: lsn } = position;
@@ -204,8 +208,8 @@ function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
 }
 
 /**
- * Wraps each phase that plants seeds, and chooses the member that gets the first. One replica is no majority, so no compute
- * starts while only `first` has a seed.
+ * Wraps each phase that creates seeds, and chooses the member that gets the first. One replica is no majority, so no
+ * compute starts while only `first` has a seed.
  */
 function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
   return phase<Current>((scene) => {
@@ -215,7 +219,7 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
     const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
     const able = readers.length > 0 ? readers : candidates;
-    // The source is preferred, because its replica would form a majority with another member's seed.
+    // Give the first seed to the source, because its old replica would form a majority with a seed on another member.
     const source = able.find(({ id }) => id === rescue.source);
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
     return first === undefined ? abandon(input, rescue) : step(scene, first);
@@ -247,9 +251,9 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
 }
 
 /**
- * Handles a replica that has more WAL than the plan knew. A snapshot that `restore` has put back from quarantine becomes the
- * source, which gives up nothing more. If a complete disk has come back, or a compute has refilled a replica, the rescue is
- * abandoned for a better plan.
+ * Handles a replica that has more WAL than the plan knew of. If it is an outdated replica that `restore` has put back
+ * from quarantine, it becomes the source, which loses nothing more. If a complete disk has come back, or a compute has
+ * refilled a replica, the rescue is abandoned for a better plan.
  */
 function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
@@ -329,7 +333,7 @@ function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean 
 }
 
 /**
- * Has `restore` look for partial segments. `restore` creates a relay if it finds WAL, a seed if it finds none, and
+ * Makes `restore` look for partial segments. `restore` creates a relay if it finds WAL, a seed if it finds none, and
  * nothing if it fails. Returns undefined if `restore` has found no WAL, or if the plan does not read partial segments.
  */
 function probeByRestore(
@@ -367,8 +371,9 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 }
 
 /**
- * Whether remote storage may have another history. Whole segments name no term, and a history that has filled the pageserver's
- * segment has also overwritten the upload of that segment.
+ * Whether remote storage may have another history than the pageserver. Whole segments name no term. And if a foreign
+ * compute has filled the segment with the pageserver's position, it has also overwritten that segment in remote
+ * storage.
  */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline, input.lastCommit)) return true;
@@ -382,10 +387,10 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // The pageserver never uploads WAL records without data, and a source would send them again if they were dropped. So the source
-  // is copied instead, or the records are kept.
+  // The pageserver never uploads WAL records that change no data, and a source would send them again if they were
+  // dropped. So the source is copied instead, or the records are kept.
   const source = sourceOf(scene);
-  // No copy is possible after an exclusion, because only a seed gets past a tombstone.
+  // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   if (source?.status.flushLsn === rescue.keepLsn && mayCopy && (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn)
     return copyInstead(rescue, source.id);

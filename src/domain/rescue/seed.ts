@@ -5,7 +5,8 @@ import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
 import { hasWal, type History, relate, soundEnd } from '../history/history.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 
-// "A rescue" in docs/internals/rescue.md. A seed is a replica without WAL at the pageserver's position.
+// Seeds and relays ("A rescue" in docs/internals/rescue.md). A seed is a replica without WAL that begins at the
+// pageserver's position.
 
 export interface Seed {
   readonly lsn: Lsn;

@@ -23,13 +23,16 @@ export type RescueStep =
   | { readonly kind: 'SaveState'; readonly rescue: Rescue }
   | { readonly kind: 'Wait'; readonly on: RescueWait; readonly id?: SafekeeperId }
   | { readonly kind: 'Refuse'; readonly refusal: RescueRefusal }
-  /** Has the pageserver upload what it has in memory. It never uploads WAL records without data, but can be made to drop them. */
+  /**
+   * Makes the pageserver upload what it has in memory. It never uploads WAL records that change no data, but can be
+   * made to drop them.
+   */
   | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
   /** Puts back the tenant's `checkpoint_timeout`, which `ForceUpload` has changed. */
   | { readonly kind: 'ResetCheckpointTimeout' }
   /** Tells a replica that its WAL is committed up to `lsn`, so that the pageserver takes it. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
-  /** Writes and commits a WAL record without data at `lsn`, as the leader of `term`. */
+  /** Writes and commits a WAL record that changes no data at `lsn`, as the leader of `term`. */
   | {
       readonly kind: 'AppendRecord';
       readonly ids: readonly SafekeeperId[];

@@ -26,7 +26,7 @@ import { hasGoneOn, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter, save } from './transitions.ts';
 
-// How a compute that has outlived the replicas goes on with the seeds.
+// How a rescue takes over a compute that has outlived the replicas, so that it goes on writing to the seeds.
 
 type Resuming = PageserverRescueIn<'Resuming'>;
 type Writer = Pick<PageserverFacts, 'term' | 'compute' | 'foreignTerm' | 'hasCompute'>;
@@ -141,8 +141,8 @@ function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | u
   if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, compute);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // The rescue writes no WAL record while a compute is connected. That would end the compute, whose cache may have the newest
-  // rows.
+  // The rescue writes no WAL record while a compute is connected. The compute would then panic, and its cache may have
+  // the newest rows.
   const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }

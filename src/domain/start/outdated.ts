@@ -25,7 +25,8 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks WAL of the history that a rescue keeps';
-  // After one history has replaced another, the member's old commit position says nothing about the new one.
+  // Ignore the member's stored commit position if one history has replaced another, because it belongs to the old
+  // history.
   const hasLost =
     baseline.replacedBytes === undefined &&
     own.flushLsn < commitLsn &&

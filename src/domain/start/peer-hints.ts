@@ -23,7 +23,7 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // The broker knows of another safekeeper with this timeline, which is not among the peers that were asked.
+  // Keep the timeline if the storage broker knows of another safekeeper that has it, and that was not asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;
@@ -35,7 +35,10 @@ export interface PeerPositions {
   readonly peerHorizonLsn: Lsn;
 }
 
-/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/histories.md). */
+/**
+ * Whether a replica whose WAL ends at `flushLsn` lacks WAL that its peers know it had ("Hollow replicas" in
+ * docs/internals/histories.md).
+ */
 export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
   return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
 }

@@ -12,7 +12,7 @@ export interface ProbedPeer {
   readonly id?: number | undefined;
   readonly url?: string | undefined;
   readonly isSpare?: boolean | undefined;
-  /** Undefined without a response. */
+  /** The id that the peer reported, and whether it has no timelines; undefined without a response. */
   readonly response: { readonly id: number; readonly isEmpty: boolean } | undefined;
 }
 

@@ -32,8 +32,8 @@ export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
 }
 
 /**
- * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines, of which the failure lists only the
- * first.
+ * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines. The failure lists only the first few
+ * of those.
  */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));

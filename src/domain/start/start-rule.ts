@@ -4,7 +4,7 @@ import type { ReplicaStateKind } from '../replicas/replica-state.ts';
 
 // "Complete or sealed" in docs/internals/starts.md: when a stopped safekeeper may start, and what must not vote then.
 
-/** What is on the disk of a timeline that could not be made complete. */
+/** What the disk has of a timeline that `restore` could not make complete. */
 export type OwnState =
   | 'Missing'
   | 'Sealed'
@@ -44,7 +44,7 @@ export function mustSeal(
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
     // The vote of such a replica loses no commit, so it is sealed only if it will soon be replaced. It may even be the
-    // best replica: all may share the damage, or all may be asked to repair at once.
+    // best replica, because all members may have the same damage, or all may be asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     // Do not seal if the copy waits for a compute. Such a copy can wait for hours, and has not checked the other
@@ -84,8 +84,9 @@ export function isWorthWaiting(
 export const YIELD_MS = 10_000;
 
 /**
- * Whether this safekeeper waits longer for witnesses, so that a peer which is being restored starts first. Otherwise two that
- * wait for each other would both seal, and each would be needed while the other is repaired.
+ * Whether this safekeeper waits longer for witnesses, so that a peer on which `restore` is also running starts first.
+ * Otherwise two safekeepers that wait for each other would both seal the timeline, and neither could then be restarted
+ * for its repair.
  */
 export function yieldsToPeer(observation: Observation, ownId: SafekeeperId): boolean {
   return [...observation.values()].some(({ id, answer }) => id < ownId && 'isRestoring' in answer);
@@ -110,7 +111,7 @@ export interface Hearsay {
  * it.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // No peer has a timeline. If the operator expects some, that is more often a wrong volume than three lost ones.
+  // No peer has a timeline. If the operator expects some, wait: wrong volumes are more likely than three lost disks.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }

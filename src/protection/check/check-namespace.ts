@@ -50,7 +50,7 @@ export interface Checked {
   readonly notes?: readonly string[];
   /** The manifests that a person has to apply. */
   readonly manifests: readonly object[];
-  /** Set only for a cluster that exists. */
+  /** The cluster with its pods. Absent for a cluster that `check` only proposes. */
   readonly view?: ClusterView;
 }
 

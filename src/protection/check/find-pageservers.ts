@@ -10,7 +10,7 @@ type Label = readonly [key: string, value: string];
 
 const DEFAULT_PORT = 9898;
 
-/** Explains the risk of `autoRescue`, which `check` proposes as off. */
+/** Explains the risk of `autoRescue`, which is off in the spec that `check` proposes. */
 export const AUTO_RESCUE_NOTE =
   'With pageservers.autoRescue a timeline whose quorum is lost goes on without you if it was at rest and nothing known is given up, but a volume that is found later cannot join.';
 

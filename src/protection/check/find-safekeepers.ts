@@ -108,7 +108,7 @@ export function walPortOf(pod: Pod): number {
   return Number(/:(\d+)$/.exec(listened)?.[1] ?? DEFAULT_WAL_PORT);
 }
 
-/** The key of a Secret that is mounted as the file of a flag. */
+/** Finds the Secret and key behind the file that one of the safekeeper's flags names. */
 function secretOf({ spec }: Pod, container: Container, flag: string) {
   const path = flagValue(container, flag) ?? '';
   const mount = mountOf(container, path);

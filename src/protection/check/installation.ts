@@ -18,7 +18,7 @@ import { listIfPossible } from '../api-calls.ts';
 export interface Installation {
   readonly name: string;
   readonly account: Required<ObjectName>;
-  /** Undefined when no operator was found. */
+  /** The operator's image; undefined if no operator was found. */
   readonly image: string | undefined;
   readonly guard: GuardPolicyState;
   readonly lacksWebhook?: boolean;

@@ -8,7 +8,7 @@ import { blockersOf } from './gate.ts';
 import { gated, inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 
-// Adoption: restarts existing pods, so that they get the `restore` container.
+// Plans *adoption*: restarts of existing pods, so that they get the `restore` container.
 
 const RETRY_MS = 10 * 60_000;
 const PROOF_RETRY_MS = 24 * 60 * 60_000;
@@ -23,8 +23,8 @@ export function planAdoption(view: RolloutView): Restart | undefined {
     ),
   );
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
-  // A pod without a node and without `restore` was created while the webhook was away. Delete it: if it waits for a
-  // volume that is gone, it would start on an empty one.
+  // A pod without a node and without `restore` was created while the webhook was down. Delete it, because it may be
+  // waiting for a volume that is gone, and would then start on an empty one.
   const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
   if (unstarted !== undefined)
     return gated(view, {

@@ -75,7 +75,7 @@ type Rule = { readonly except: readonly Purpose[] } & (
  * new-disk-plan.ts has the limits.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** Purposes for which the pod is meant to leave its node, or has nothing to lose there. */
+/** Purposes for which the pod is meant to leave its node, or is not running there anyway. */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes that do not need `restore` in the new pod. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
@@ -172,8 +172,8 @@ export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[
 }
 
 /**
- * Whether the safekeeper's data outlives the pod. It does not if its claim is being deleted, which only waits for the
- * pod to end.
+ * Whether the safekeeper's data outlives the pod. It does not if its claim is being deleted, because Kubernetes
+ * finishes that deletion as soon as the pod ends.
  */
 function outlivesPod({ identities, sites }: GateView, pod: Pod): boolean {
   const layout = layoutOf(pod, identities);

@@ -37,7 +37,7 @@ export async function readGuardPolicy(
 
 /**
  * The admission policy that leaves the deletion of guarded pods to the operator. It applies only while the operator's
- * service account may evict them, and has its role in its own namespace. So a policy that is left over after
+ * service account may evict those pods, and may update Leases in its own namespace. So a policy that is left over after
  * uninstalling blocks nothing.
  */
 export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {

@@ -53,8 +53,8 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
 }
 
 /**
- * Whether this disk may have the only timelines. Empty peers say nothing about a disk that has been away since before
- * the operator was installed.
+ * Whether this disk may have the cluster's only timelines. That the peers are empty says nothing about a disk that has
+ * been unreachable since before the operator was installed.
  */
 export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;

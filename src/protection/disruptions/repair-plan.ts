@@ -17,7 +17,10 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
-/** A safekeeper that was declared gone, has returned and was restarted counts as gone again after this time. */
+/**
+ * If a safekeeper that was declared gone returns and is restarted, the repair waits this long for it. After that it
+ * counts as gone again.
+ */
 const GONE_AGAIN_MS = 2 * 60_000;
 /** Like `GONE_AGAIN_MS`, but while the pod's `restore` container responds, because it may be copying. */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
@@ -31,7 +34,10 @@ export const CRASHING = 'Crashing';
  * repeated.
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
-/** After this many guesses have not helped, the problem counts as the safekeeper's, whichever timeline shows it. */
+/**
+ * After this many restarts on a guess have not helped, the backoff applies to the whole safekeeper, whichever timeline
+ * shows the problem.
+ */
 const GUESSES_MAX = 2;
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;

@@ -4,11 +4,11 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 /** A pod that the operator wants to evict or delete. */
 export interface Restart {
   /**
-   * An eviction is checked by the budget or the webhook, so it cannot coincide with a drain. A pod that no quorum
-   * counts on is deleted instead.
+   * Pods are evicted, because the budget or the webhook then keeps the restart from coinciding with a drain. A pod that
+   * no quorum counts on is deleted instead.
    */
   readonly kind: 'Evict' | 'Delete';
-  /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */
+  /** Why the pod is restarted: `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */
   readonly cause: string;
   readonly purpose: Purpose;
   readonly pod: Pod;

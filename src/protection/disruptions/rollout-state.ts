@@ -18,7 +18,10 @@ export type RolloutState =
    * guard refuses to delete the old pod.
    */
   | 'Surging'
-  /** The guard cannot finish the rollout of its StatefulSet: a broken pod would come back in the old version. */
+  /**
+   * The rollout guard cannot finish the rollout of the pod's StatefulSet, because a broken pod would come back in the
+   * old version.
+   */
   | 'Deadlocked';
 
 export type RolloutStates = ReadonlyMap<Pod, RolloutState>;

@@ -23,7 +23,7 @@ const KEEP_VOLUME: Advice = {
 
 /**
  * What would keep the new pod from starting; undefined while the pod's {@link Site} has not been read. A pod without a
- * node has nothing to lose.
+ * node has no obstacles, because it is not running anyway.
  */
 export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
   if (pod.spec.nodeName === undefined) return [];

@@ -7,7 +7,7 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 // The turn is a lock that lets one pod stop at a time, stored in an annotation. The operator, its webhook and `repair`
 // all take it first, because until the deletion nothing else shows that a pod is about to stop.
 
-/** How long a turn is valid. Other webhooks may take this long before the pod is deleted. */
+/** How long a turn is valid. Other admission webhooks may delay the pod's deletion for this long. */
 const TURN_MS = 30_000;
 
 /** The UID of the pod that has the turn, if this pod's annotation holds a valid one. */

@@ -113,8 +113,8 @@ function checkIds(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports a workload that cannot create one of its pods. An operator that was installed meanwhile has never seen that
- * safekeeper.
+ * Reports a workload that cannot create one of its pods. If the operator was installed while that pod was missing, it
+ * has never seen that safekeeper.
  */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
@@ -161,8 +161,8 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
 }
 
 /**
- * Reports safekeepers without a pod or a response. Otherwise a pod's findings would vanish with it, and the cluster
- * would look protected. A refill also needs its peers.
+ * Reports safekeepers that have no pod or do not respond. Otherwise a pod's findings would vanish with the pod, and the
+ * cluster would look protected. Besides, a refill needs responses from its peers.
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;

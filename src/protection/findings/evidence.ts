@@ -31,7 +31,10 @@ export interface Evidence extends RolloutView {
   readonly operator?: OperatorImage | undefined;
   /** The state of the cluster's entry in the webhook that injects `restore`. */
   readonly registration?: Registration | undefined;
-  /** Absent if the operator's own budget blocks evictions, so that the webhook is not needed for that. */
+  /**
+   * Whether the webhook answers evictions. Absent if the operator's own budget holds evictions back, so that the
+   * webhook is not needed.
+   */
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;
   readonly withheld?: ProtectionStatus['withheld'];

@@ -279,8 +279,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. The last report from such a node cannot be renewed, and would block the new
- * volume that ends the outage.
+ * The pods that are not on a dead node. A pod on a dead node cannot renew the report of its `restore`, and an old
+ * problem in that report would block the new volume that ends the outage.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =

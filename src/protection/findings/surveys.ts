@@ -8,8 +8,8 @@ const RETRY_MS = 60_000;
 const PAUSE_PER_TIMELINE_MS = 50;
 
 /**
- * The last survey of each safekeeper. They run one at a time and in the background, so that they do not delay the
- * update of the budget.
+ * The last {@link Survey} of each safekeeper. Surveys run one at a time and in the background, so that they do not
+ * delay the update of the budget.
  */
 export class Surveys {
   readonly results = new Map<number, Survey>();

@@ -101,8 +101,8 @@ function specOf(expressions: readonly string[]): object {
       },
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
     },
-    // Ignore errors, because the policy sees all pods of these namespaces. If it fails on a safekeeper's pod, the
-    // webhook's failure policy decides.
+    // The API server ignores errors of this policy, because it sees all pods of these namespaces. If it fails on a
+    // safekeeper's pod, the webhook's failure policy decides.
     failurePolicy: 'Ignore',
     reinvocationPolicy: 'Never',
     mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),

@@ -125,7 +125,8 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Remove the policy first, because a later operator finds leftovers by the webhook's entries.
+  // Remove the policy before the webhook's entries. If this is interrupted, the next operator finds what is left only
+  // by those entries.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

@@ -54,7 +54,7 @@ export interface Surroundings {
   readonly autoscaler?: 'Karpenter' | 'ClusterAutoscaler' | undefined;
 }
 
-/** All that the replacement of one safekeeper's volume is decided on. */
+/** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
   /** The cluster's view. Its pods must have been read before `claim`. */
   readonly view: ClusterView;

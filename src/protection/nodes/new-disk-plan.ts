@@ -36,7 +36,8 @@ export type DiskWrite =
   | { readonly kind: 'Retain'; readonly volume: PersistentVolume }
   | { readonly kind: 'DeleteClaim'; readonly claim: Claim }
   /**
-   * `Force`: no kubelet will confirm that the pod has ended. `Evict`: it may be serving, so the budget must allow it.
+   * How the pod is removed. `Force` is used if no kubelet will confirm that it has ended. `Evict` is used if it may be
+   * serving, so that the budget has to allow it.
    */
   | { readonly kind: 'DeletePod'; readonly pod: Pod; readonly how: 'Delete' | 'Force' | 'Evict' }
   | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
@@ -256,8 +257,8 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk: a replaced or wiped machine registers under its old name. False if the
- * node returned only after the decision, so that the decision is cancelled.
+ * Whether the node is back without the disk, because a replaced or wiped machine has registered under its old name.
+ * False if the node returned only after the decision for a new volume, which cancels that decision.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

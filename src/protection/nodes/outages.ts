@@ -50,8 +50,8 @@ export class Outages {
   }
 
   /**
-   * Returns the current places and outages. Probes run in the background, so that an address which hangs does not delay
-   * the budget.
+   * Returns where each safekeeper last ran, and the current outages. Probes run in the background, so that an address
+   * which hangs does not delay the update of the budget.
    */
   async update(view: ClusterView, cluster: ScannedCluster, signal: AbortSignal) {
     const [places, outages]: [Place[], Outage[]] = [[], []];
@@ -82,8 +82,8 @@ export class Outages {
   }
 
   /**
-   * Adds the node to a place that lacks it, because its pod never got an address. If the pod is not scheduled, only its
-   * local volume names a node.
+   * Adds the node to a safekeeper's last place, which lacks it if the pod never got an address. If the pod is not
+   * scheduled, the node is that of its local volume.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);

@@ -62,7 +62,10 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   return err({ why, finding: reason });
 }
 
-/** Whether somebody has said that the node with the safekeeper's data does not return. */
+/**
+ * Whether the node with the safekeeper's data is known not to return, because it is deleted or tainted as out of
+ * service.
+ */
 export function isHomeGivenUp(facts: DiskFacts): boolean {
   const home = homeOf(facts);
   const { state } = stateOf(facts.nodes.find(({ metadata }) => metadata.name === home));

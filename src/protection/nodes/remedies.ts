@@ -168,8 +168,8 @@ function isLasting(view: Evidence, outage: Outage): boolean {
 }
 
 /**
- * The finalizer that holds up the deletion of pod or claim; a forced deletion removes none. The claim's
- * `pvc-protection` is ignored, because it ends with the pod.
+ * Names the finalizer that holds up the deletion of the pod or the claim. Even a forced deletion removes no finalizer.
+ * The claim's `pvc-protection` is ignored, because it ends with the pod.
  */
 function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | undefined {
   const forced = podsOf(view, outage.safekeeper).filter(({ metadata }) => metadata.deletionGracePeriodSeconds === 0);

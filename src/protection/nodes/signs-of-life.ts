@@ -10,13 +10,14 @@ export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: '
 
 /** How many timelines one probe reads. Successive probes cycle through all of them. */
 export const SAMPLE_SIZE = 16;
-/** Time between the two reads of a timeline. */
+/** A probe reads each timeline twice, this long apart, to see whether `peer_horizon_lsn` advances. */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Looks for a sign that a safekeeper still runs. The operator itself may be cut off from it, so it also asks the peers:
- * they hear of it through the storage broker, and peer_horizon_lsn advances only when every member acknowledges WAL.
+ * Looks for a sign that a safekeeper still runs. The operator may be cut off from that safekeeper, so it also asks the
+ * peers. They hear of it through the storage broker, and `peer_horizon_lsn` advances only when every member
+ * acknowledges WAL.
  */
 export async function listenFor(
   { id, url, turn }: { readonly id: number; readonly url: string | undefined; readonly turn: number },

@@ -12,7 +12,7 @@ const BEFORE_ANY_ATTEMPT: ReadonlySet<string | undefined> = new Set([
   'PodInitializing',
 ]);
 
-/** Whether the kubelet has got as far as one of the pod's containers. */
+/** Whether the kubelet has tried to start one of the pod's containers, and so has mounted the volumes. */
 export function hasMounted({ status }: Pod, sinceMs: number): boolean {
   return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
     ({ state = {} }) =>

@@ -63,7 +63,7 @@ export function neededIds(view: ClusterView): number[] {
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
 
-/** Whether the pod is not terminating or unready, and its current process has responded to the last scan. */
+/** Whether the pod is ready and not terminating, and its current process has responded to the last scan. */
 export function isServing(view: ClusterView, pod: Pod): boolean {
   const entry = entryOf(view, pod);
   return (

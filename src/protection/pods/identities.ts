@@ -96,8 +96,8 @@ function bytesOf(value: object): number {
 }
 
 /**
- * Stores an id that a person has annotated, because the next pod will lack the annotation. The disk's content is
- * unknown, so it counts as having had timelines.
+ * Stores an id that a person has written into the pod's annotation, because the next pod will lack that annotation. The
+ * disk's content is unknown, so the safekeeper counts as having had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;

@@ -107,7 +107,7 @@ export function subPathVariables({ subPathExpr = '' }: VolumeMount): string[] {
   return [...subPathExpr.matchAll(/\$\(([^)]+)\)/g)].map(([, name = '']) => name);
 }
 
-/** Whether a copy of the variable alone would give another container the same value. */
+/** Whether the variable refers to no other one, so that copying it to another container gives the same value. */
 function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
   const variable = env.findLast((each) => each.name === name);
   return variable !== undefined && variable.value?.includes('$(') !== true;

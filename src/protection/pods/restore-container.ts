@@ -111,9 +111,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * Chooses the user of `restore`, so that the safekeeper can write the restored files. If the pod leaves the user to the
- * image, and neither the kubelet nor the spec names it, the container starts as root where it may, and takes the user
- * from the volume.
+ * Chooses the user of `restore`, so that the safekeeper can write the restored files. The pod may leave the user to the
+ * image, with neither the kubelet nor the spec naming it. The container then starts as root, if that is allowed, and
+ * switches to the owner of the volume's files.
  */
 function securityContextOf(
   { spec }: Pod,

@@ -74,8 +74,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * The roster for a pod that replaces this one while no operator runs. It has only what stays true until then: peers by
- * DNS name, and no timelines, which `restore` reads from the ledger.
+ * The roster for a pod that replaces this one while no operator runs. It has only facts that will still be true then.
+ * It names peers by DNS, and has no timelines, which `restore` reads from the ledger instead.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {

@@ -6,8 +6,8 @@ import { findRestore } from './layout.ts';
 import { HOSTNAME, ZONE } from './nodes.ts';
 import type { Pod } from './pod.ts';
 
-// Keeps a pod with a new local volume away from other safekeepers, because it can never leave its first node. A
-// preferred anti-affinity would not guarantee that.
+// Keeps a pod with a new local volume off the nodes of other safekeepers, because the pod can never leave its first
+// node. A preferred anti-affinity would not guarantee that.
 
 /**
  * A decision by `repair --new-disk` expires after this time, because the command does not wait for the new pod. It

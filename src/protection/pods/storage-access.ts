@@ -179,8 +179,8 @@ function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<
 }
 
 /**
- * Read-only copies of the mounts with these paths. Those with `subPathExpr` are left out, because they would need their
- * variables under the original names.
+ * Read-only copies of the mounts that contain these paths. Mounts with `subPathExpr` are left out, because they would
+ * need their variables under the original names.
  */
 function mountsOf(container: Container, paths: readonly string[]): VolumeMount[] {
   return [...new Set(paths.flatMap((path) => mountOf(container, path) ?? []))]

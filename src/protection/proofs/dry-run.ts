@@ -36,7 +36,7 @@ export function dryRunName(pod: string): string {
 
 /**
  * Sends the pod through all admission policies and webhooks, and stores nothing. A full quota does not count as a
- * refusal if the pod would fit in place of any one of `replaced`. Throws only the signal's reason.
+ * refusal if the pod would fit in place of any one of `replaced`. Throws only if the signal is aborted.
  */
 export async function dryRun(
   client: Client,

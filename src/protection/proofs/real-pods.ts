@@ -43,8 +43,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The refusal's message without the pod's name. Undefined for a webhook that is down or a full quota, which real pods
- * meet as well.
+ * The refusal's message without the pod's name. Undefined if the cause is a webhook that is down or a full quota,
+ * because those refuse real pods as well.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

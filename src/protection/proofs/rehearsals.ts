@@ -37,7 +37,7 @@ export interface RehearsalsOptions extends AskerOptions, WakeUps {
 }
 
 interface Entry {
-  /** Everything in our own objects that the result depends on. */
+  /** All values from our own objects that the dry run's result depends on. If they change, the dry run is repeated. */
   readonly input: string;
   rehearsal: Rehearsal;
   dueMs: number;

@@ -32,8 +32,8 @@ export const BY_POLICY = 'Policy';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /**
- * Adds the newest positions from memory. A new pod may run `restore` before the status and its roster reflect the loss
- * of the old pod.
+ * Adds the newest WAL positions from memory to the view. A new pod may run `restore` before the status, from which its
+ * roster is built, reflects the loss of the old pod.
  */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
@@ -89,7 +89,8 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
     ...steering,
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : { patch: steering };
-  // Never withhold `restore` on a new volume: there, no safekeeper at all is better than one without that container.
+  // Never withhold `restore` on a new volume. On an empty disk, no safekeeper at all is better than one that starts
+  // without `restore`.
   const withheld = order === 'Inject' || newDisks.length > 0 ? undefined : view.status.protection?.withheld;
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {

@@ -12,8 +12,8 @@ export class Computed {
 }
 
 /**
- * Whether the pod has `restore`. It is stricter than `findRestore`; a pod that it overlooks only has to wait for the
- * webhook.
+ * CEL for whether the pod has `restore`. It is stricter than `findRestore`, which is harmless: a pod whose `restore` it
+ * overlooks only has to wait for the webhook.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',

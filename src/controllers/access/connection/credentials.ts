@@ -73,7 +73,9 @@ export async function readCredentials(
   }
 }
 
-/** A problem with a reference that a person has to solve. It ends the reading. */
+/**
+ * A problem with a referenced Secret or ConfigMap that a person has to solve. No further reference is read after it.
+ */
 class CredentialError extends Failure {
   constructor({ path }: Reference, problem: string) {
     super('CredentialsInvalid', `${path}: ${problem}`, { retry: 'after-change' });

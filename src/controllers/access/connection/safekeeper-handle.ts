@@ -13,9 +13,9 @@ import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
 
 /** The operator's access to one safekeeper. */
 export interface SafekeeperHandle extends SafekeeperAccess {
-  /** Address for the other safekeepers. */
+  /** The address at which the other safekeepers reach this one. */
   readonly peerUrl: string;
-  /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
+  /** A client for `peerUrl`, if that differs from `url`. The operator may be unable to reach that address. */
   readonly peerClient: SafekeeperClient | undefined;
   /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;

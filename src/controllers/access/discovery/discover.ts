@@ -145,7 +145,7 @@ async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name
   }
 }
 
-/** Number of timelines in each safekeeper's last list, as a former operator saw it. */
+/** Number of timelines in each safekeeper's last list, as an earlier operator process saw it. */
 export function listedBefore(object: SafekeeperCluster): Map<SafekeeperId, number> {
   return valuesInStatus(object, ({ timelines }) => timelines);
 }

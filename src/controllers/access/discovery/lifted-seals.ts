@@ -19,7 +19,7 @@ export function liftedIn(pod: Pod, sealed: readonly string[] = []): Lifted {
   return { reportedAt, timelineIds: sealed.filter((_, index) => at === reportedAt && indexes.includes(`${index}`)) };
 }
 
-/** The annotation's value: the time of the report, and indexes into its seals. */
+/** The annotation's value: the time of the report of `restore`, and the indexes of the lifted seals in that report. */
 export function formatLifted({ reportedAt, timelineIds }: Lifted, sealed: readonly string[]): string {
   return [reportedAt, ...sealed.flatMap((id, index) => (timelineIds.includes(id) ? index : []))].join();
 }

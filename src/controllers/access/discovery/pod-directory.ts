@@ -50,7 +50,7 @@ export interface PodProbes {
 }
 
 interface KnownPlace extends Place {
-  /** Monotonic time in ms. */
+  /** Monotonic time in ms since when the safekeeper has had no pod. */
   readonly goneSinceMs: number | undefined;
 }
 
@@ -64,7 +64,7 @@ interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never responded. */
   readonly strangers: readonly string[];
-  /** Monotonic. */
+  /** Monotonic time of that search. */
   readonly atMs: number;
 }
 
@@ -75,12 +75,14 @@ const FORGET_AFTER_MS = 60 * 60_000;
 const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
- * Knows which safekeeper runs in which pod. Each pod and address is asked for its id once; the scans then check it
- * every time. Known safekeepers are remembered: a missing pod means a safekeeper that is unreachable, not a smaller
- * cluster.  When an id appears at a new address, its pod was restarted or replaced. After a replacement the new address
- * is used when the old pod is gone from the list and does not respond at the old address. Until then there may be two
- * safekeepers with one id, one of them on an old disk, so neither is used. A safekeeper of another cluster may have the
- * same id, and get the old address.
+ * Knows which safekeeper runs in which pod. Each pod and address is asked for its id once, and every scan then checks
+ * that id. Known safekeepers are remembered: a missing pod means a safekeeper that is unreachable, not a smaller
+ * cluster.
+ *
+ * When an id appears at a new address, its pod was restarted or replaced. After a replacement, the new address is used
+ * once the old pod is gone from the list and does not respond at the old address. Until then there may be two
+ * safekeepers with one id, one of them on an old disk, so neither is used. The old address may also have gone to a
+ * safekeeper of another cluster that has the same id.
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
@@ -101,7 +103,7 @@ export class PodDirectory {
 
   /**
    * Matches the pods with safekeepers. `mayForget` says whether one whose pod has long been gone may be dropped. Throws
-   * only the signal's reason.
+   * only if the signal is aborted.
    */
   async refresh(
     pods: readonly SafekeeperPod[],

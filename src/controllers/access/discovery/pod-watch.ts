@@ -32,8 +32,9 @@ export interface PodWatchOptions {
 }
 
 /**
- * Remembers in which run of a pod each safekeeper was last scanned, and learns from a watch when that run ends. A run
- * that has ended never comes back, so a watch that lags or is forbidden only delays the news.
+ * Remembers in which run of its container each safekeeper was last scanned, and learns from a watch when that run ends.
+ * A run that has ended never comes back, so a watch that lags or is forbidden can only delay that news, and never make
+ * it wrong.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
@@ -59,8 +60,8 @@ export class PodWatch {
   }
 
   /**
-   * Call it after each scan, with the pods that the scan has used. Returns the safekeepers that are in another run than
-   * at the scan before.
+   * Call it after each scan, with the pods that the scan has used. Returns the safekeepers whose container has
+   * restarted, or whose pod was replaced, since the scan before.
    */
   finishScan(discovery: Discovery | undefined, pods: readonly SafekeeperPod[]): SafekeeperId[] {
     const before = this.scanned;

@@ -7,7 +7,7 @@ import type { Ownership } from '../../../recovery/access/ownership.ts';
  * name: the cluster's status only has their number.
  */
 export class EmptiedCluster {
-  /** The least number of timelines that are missing. */
+  /** A lower bound on the number of timelines that are missing. */
   count: number;
   /** Number of timelines in each safekeeper's last list; undefined once the new lists have been judged. */
   private listedBefore: ReadonlyMap<SafekeeperId, number> | undefined;

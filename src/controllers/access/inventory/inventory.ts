@@ -153,8 +153,8 @@ async function listTimelines(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
-  // Compare with the previous list by position. A list keeps its order until it changes, and a lookup among 100,000
-  // names costs more than parsing one.
+  // Compare each entry with the one at the same index of the previous list. A list keeps its order until it changes,
+  // and a lookup among 100,000 names costs more than parsing one.
   const expected = known?.values();
   let isSame = true;
   for await (const batch of client.listTimelines(signal)) {

@@ -14,7 +14,7 @@ export interface PositionsOptions {
   readonly tenants: () => Iterable<TenantId>;
   /** Called when the pageserver's position in a timeline has changed. */
   readonly onMoved: (key: string, position: Ingested) => void;
-  /** The end of the commits that intact replicas offer the pageserver. */
+  /** The LSN up to which intact replicas have committed WAL that the pageserver could read. */
   readonly offeredLsn?: (key: string) => Lsn | undefined;
   /** Whether the previous operator process reported a pageserver that reads no WAL. */
   readonly wasStuck?: boolean;
@@ -196,8 +196,8 @@ export class Positions {
   }
 
   /**
-   * Has all tenants read again soon. Call it when a safekeeper may have started, because its WAL can go back only while
-   * it is stopped.
+   * Schedules a new read of all tenants. Call it when a safekeeper may have started, because its WAL can go back only
+   * while it is stopped.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;

@@ -72,8 +72,8 @@ export class Uploads {
   }
 
   /**
-   * Has the tenant's `checkpoint_timeout` put back half a minute after the last call, unless a rescue has done that by
-   * then.
+   * Arranges for the tenant's `checkpoint_timeout` to be put back half a minute after the last call, unless a rescue
+   * has done that by then.
    */
   watch(tenant: TenantId): void {
     this.watched.set(tenant, this.options.clock.monotonicMs());

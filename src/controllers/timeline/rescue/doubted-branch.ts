@@ -42,8 +42,8 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Puts a branch in doubt whose ancestor no safekeeper has listed. Nothing is stored for such an ancestor, so the branch stores
- * the doubt.
+ * Marks a branch as in doubt if no safekeeper has listed its ancestor. The operator stores nothing for such an
+ * ancestor, so the doubt is stored with the branch.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;

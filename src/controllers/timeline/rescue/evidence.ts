@@ -172,7 +172,10 @@ function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint):
   return hasZeros ? startLsn / segmentBytes : Infinity;
 }
 
-/** See `RescueInput.isNextRecordCut`. False while the pageserver advances, and when the relay does not say. */
+/**
+ * Finds `RescueInput.isNextRecordCut`. False while the pageserver advances, and if the relay does not return the
+ * record's header.
+ */
 export async function findCutRecord(
   { observation, cluster, timeline, rescue }: Observed,
   pageserver: PageserverAnswer,

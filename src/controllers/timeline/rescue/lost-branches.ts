@@ -87,7 +87,10 @@ export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: 
   cluster.enqueue(record, 'user');
 }
 
-/** Whether a timeline that seems complete lacks a branch point. If so, that goes into its baseline for the next reconcile. */
+/**
+ * Whether the replicas of a timeline that seems complete end before one of its branch points. If so, that branch point
+ * goes into the baseline for the next reconcile.
+ */
 export function learnMissingBranchPoint(observed: Observed, { planned }: Acted): boolean {
   const { record } = observed;
   const missing = branchesAhead(observed);
@@ -145,7 +148,10 @@ function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: B
   return isShown && (before ?? baseline).startLsn === baseline.startLsn ? baseline.startLsn : undefined;
 }
 
-/** The end of what a person has chosen to keep, unless a rescue's plan has listed the branches after it. */
+/**
+ * The LSN up to which a person's decision keeps the WAL. Undefined if a rescue's plan has already listed the branches
+ * after it.
+ */
 function cutByPerson(
   { rescue, record }: Observed,
   { planned, rescuing }: Acted,

@@ -29,7 +29,7 @@ import { NO_COMMAND, storeCommand } from '../../../api/command.ts';
 
 // How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
 
-/** A step that was taken, and the rescue after it. */
+/** A step that the rescue has taken, and the rescue's state after it. */
 export interface Shown {
   readonly step: RescueStep;
   readonly rescue: Rescue;
@@ -72,7 +72,7 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // The status offers only the rescue, also where force-donor could copy the survivor.
+  // The status offers only the rescue, even where `force-donor` could copy the survivor.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -86,7 +86,10 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   };
 }
 
-/** The result of a reconcile in which the rescue has taken a step. `decided` is the entry of its plan. */
+/**
+ * The result of a reconcile in which the rescue has taken a step. `decided` is the status entry of the plan that was
+ * decided.
+ */
 export function inProgress(
   observed: Observed,
   ordinary: Planned,

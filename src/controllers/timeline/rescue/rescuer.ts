@@ -53,8 +53,8 @@ export interface RescuerOptions {
 const UNREAD: PageserverReading = { ...NOT_ASKED, answer: { kind: 'Unknown', problem: 'it has not responded yet' } };
 
 /**
- * Plans the rescue of a timeline whose quorum is lost, and performs one step of it in each reconcile. It keeps nothing in
- * memory: a step follows from the object's status, so it is stored before it is taken.
+ * Plans the rescue of a timeline whose quorum is lost, and performs one step of it in each reconcile. It keeps nothing
+ * in memory: each step follows from the object's status, so the rescue's new state is stored before the step is taken.
  */
 export class Rescuer {
   private readonly options: RescuerOptions;

@@ -40,8 +40,8 @@ function mayHide(pod: Pod, timelineId: string): boolean {
 }
 
 /**
- * Counts the timelines in which the pod's snapshot is ahead of the other's. A volume goes back as a whole, so that suggests which
- * disk is the later one.
+ * Counts the timelines in which this pod's replica in quarantine is ahead of the other pod's. A volume goes back in
+ * time as a whole, so the count suggests which disk is the more recent one.
  */
 function countLeads(pod: Pod, other: Pod): number {
   return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))

@@ -125,7 +125,7 @@ function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: 
   ];
 }
 
-/** Completes the message "Retired: …". */
+/** Why the timeline is retired, worded to follow "Retired: ". */
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
