@@ -314,13 +314,14 @@ export class ClusterReconciler {
     return table;
   }
 
-  /** Makes a new cluster visible to its timelines. */
+  /** Adds a new cluster to the registry, so that the timeline controller can use it, and starts its periodic checks. */
   private adopt(cluster: ClusterRuntime): void {
     const { registry, objects, enqueueTimeline } = this.options;
     if (this.circumstances.has(cluster)) return;
     registry.set(cluster.key, { kind: 'Usable', cluster });
     void cluster.schedule.run(cluster.connection.closed);
-    // Enqueue objects that are not in the table: they were created during the first scan, or are being deleted.
+    // Enqueue objects that are not in the `TimelineTable`: they were created during the first scan, or are being
+    // deleted.
     for (const key of objects.byIndex('cluster', cluster.key).map(timelineKeyOf)) {
       if (cluster.timelines.get(splitTimelineKey(key).name) === undefined) enqueueTimeline(key, 'routine');
     }

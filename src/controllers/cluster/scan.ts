@@ -22,7 +22,7 @@ export function circumstancesOf({ spec, memberIds, paused, inventory }: ClusterR
   };
 }
 
-/** Reads the safekeepers' lists into the table. */
+/** Reads each safekeeper's list of timelines, and updates the `TimelineTable` from them. */
 export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortSignal): Promise<Invalidated> {
   const { timelines, safekeepers, discovery, ownership } = cluster;
   const [now] = await Promise.all([

@@ -59,8 +59,8 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
 }
 
 /**
- * Whether `restore` is running in the pod. A new pod is matched to a known safekeeper only if it has the old pod's
- * address, so it is also looked up by name.
+ * Whether `restore` is running in the pod. The pod is looked up by name too, because the scan links a new pod to a
+ * known safekeeper only if it has the old pod's address.
  */
 function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: number | undefined): boolean {
   const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;
@@ -84,8 +84,8 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
 }
 
 /**
- * Stores the outlook for each safekeeper's repair. Timelines whose outlook has changed are prioritized, so that their
- * status shows it at once.
+ * Stores what will happen to each safekeeper's bad replicas. The timelines for which that has changed are reconciled
+ * first, so that their status shows it at once.
  */
 function expectRepairs(
   cluster: ClusterRuntime,

@@ -57,7 +57,10 @@ export class Backlog {
     return next.key;
   }
 
-  /** Call it for every reconcile, whatever has caused it. Call the returned function when the reconcile ends. */
+  /**
+   * Notes the start of a reconcile. Call it for every reconcile, whatever has caused it, and call the returned function
+   * when the reconcile ends.
+   */
   begin(key: string): () => void {
     const count = Number(this.taken.delete(key));
     this.waiting.delete(key);

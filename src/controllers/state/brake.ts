@@ -13,14 +13,14 @@ const LOSSES_PER_CHANGE = 100;
 interface Derived {
   readonly spec: ClusterSpec;
   readonly inventory: Inventory;
-  /** The table's revision at which this result expires. */
+  /** The `TimelineTable`'s revision at which this result expires. */
   readonly untilRevision: number;
   readonly reason: string | undefined;
 }
 
 /**
- * The storm brake of one cluster (docs/internals/recovery.md). It is computed from the table on demand, so nobody has
- * to update it.
+ * The storm brake of one cluster (docs/internals/recovery.md). It is computed from the `TimelineTable` on demand, so
+ * nobody has to update it.
  */
 export class Brake {
   private readonly table: TimelineTable;

@@ -338,7 +338,7 @@ export class ClusterRuntime {
     this.unexpected ??= message;
   }
 
-  /** Puts the safekeepers' lists into the table. */
+  /** Updates the `TimelineTable` from the lists of timelines that a scan has read. */
   finishScan(now: Inventory): Invalidated {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));

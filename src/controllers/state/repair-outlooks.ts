@@ -31,7 +31,7 @@ export class RepairOutlooks {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;
   }
 
-  /** Returns the safekeepers whose outlook has changed. */
+  /** Stores the new outlooks, and returns the safekeepers whose outlook has changed. */
   update(outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined): number[] {
     const hasWayOutChanged = refusalOfAll?.reason !== this.refusalOfAll?.reason;
     const changed = [...outlooks].filter(

@@ -41,7 +41,7 @@ export class Tracking {
   /** Monotonic time in ms at which the last reads had ended. */
   readUntilMs = 0;
   readonly disks: KnownDisks;
-  /** The safekeepers that these observations are of. */
+  /** The safekeepers' handles at the last reconcile, which show when one has got a new address. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
   /** Monotonic time in ms of the second read of offloaded WAL, after a first one has failed. */
   rereadsOffloadedAtMs: number | undefined;

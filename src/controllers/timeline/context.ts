@@ -36,7 +36,7 @@ export function contextOf(
   const stored = storedStatus(objects);
   const rescue = rescueOf(stored.rescue, stored.internal?.rescue);
   followRescue(record, stored);
-  // The decision on a rescue also approves all its copies.
+  // A person's decision on a rescue also approves all copies that the rescue makes.
   const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;
   const tracking = cluster.trackings.of(record, stored, clock);
   const pause = readPause(spec?.paused ?? false, object?.metadata ?? {}, clock.wallTimeMs());
@@ -91,8 +91,8 @@ function recordOf(
 }
 
 /**
- * The object's status; empty if it is unreadable, so that it is written again. A person's new object inherits the past
- * recoveries and the fence of the object that the inventory made.
+ * The object's status; empty if it is unreadable, so that it is written again. If a person has created an object beside
+ * the operator's, it inherits the past recoveries and the fence of the operator's object.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

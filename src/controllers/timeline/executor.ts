@@ -80,8 +80,8 @@ export class Executor {
   }
 
   /**
-   * Advances a rescue if one is under way, and otherwise follows the ordinary plan. A rescue that copies a survivor
-   * uses the ordinary plan for that.
+   * Advances a rescue if one is under way, and otherwise follows the plan of `planRecovery`. A rescue that copies a
+   * survivor uses that plan for the copies.
    */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
     const rescued = await this.rescuer.advance(observed, decision, signal);

@@ -199,9 +199,9 @@ function verdictOf(
 }
 
 /**
- * Whether the timeline's settings let the operator restart a pod for it. They are checked as for a fence, because a
- * repair raises one that nobody has approved, unless it is part of a rescue. The storm brake and leadership are checked
- * later, at the restart.
+ * Whether the timeline's pause and mode let the operator restart a pod for it. A repair raises a fence without
+ * approval, so it needs the same settings as a fence. A rescue's restart needs only those for a rescue. The storm brake
+ * and leadership are checked later, at the restart.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';

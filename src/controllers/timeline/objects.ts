@@ -118,7 +118,7 @@ export class InventoryObjects {
   }
 
   /**
-   * Deletes the object if the inventory made it, and only in the version that was judged. A changed object is judged
+   * Deletes the object if the operator created it, and only in the version that was judged. A changed object is judged
    * again.
    */
   async remove(object: SafekeeperTimeline, cluster: ClusterRuntime, signal: AbortSignal): Promise<void> {
@@ -137,8 +137,9 @@ export class InventoryObjects {
 }
 
 /**
- * Whether this cluster's inventory made the object. It checks label and owner, because anybody can copy a label. Backup
- * tools restore objects without owners; those must have the name that the inventory would give them.
+ * Whether the operator created the object for this cluster. It checks label and owner, because anybody can copy a
+ * label. Backup tools restore objects without owners. Such an object must have the name that the operator would give
+ * it.
  */
 export function isOurs(
   { metadata, spec }: SafekeeperTimeline,

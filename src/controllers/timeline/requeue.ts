@@ -115,7 +115,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
       );
       if (outcome.reason === 'Migrating' || outcome.reason === 'Rescuing') return waitMs;
-      // Skip a read that would come shortly before the wait ends, because many timelines may wait for the same time.
+      // If the wait ends soon, do not reconcile before its end. Many timelines may be waiting at once, and each extra
+      // reconcile reads all replicas.
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':

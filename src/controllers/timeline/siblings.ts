@@ -3,7 +3,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { keyOf } from '../../kube/object.ts';
 
 /**
- * Sorts a timeline's objects so that the first one counts: a person's before one that the inventory made, then the
+ * Sorts a timeline's objects so that the first one counts: a person's before one that the operator created, then the
  * oldest. Objects that are being deleted are left out, because a finalizer may hold them for long.
  */
 export function byPrecedence(objects: readonly SafekeeperTimeline[]): SafekeeperTimeline[] {

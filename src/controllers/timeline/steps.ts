@@ -49,7 +49,7 @@ export interface ReconcileContext extends Observer {
 /** The timeline with one observation of its replicas. */
 export interface Observed extends ReconcileContext {
   readonly observation: Observation;
-  /** Monotonic time in ms at which its reads began. */
+  /** Monotonic time in ms at which the reads of the replicas began. */
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
@@ -114,7 +114,7 @@ export interface Acted {
   };
 }
 
-/** The result of a reconcile, once the table has stored it. */
+/** The result of a reconcile, once it is stored in the `TimelineTable`. */
 export interface Judged extends Acted {
   readonly outcome: Outcome;
   readonly verdict: TimelineVerdict;

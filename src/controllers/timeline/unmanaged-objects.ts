@@ -101,7 +101,7 @@ export class UnmanagedObjects {
           remedy: 'DeleteObject',
         };
       }
-      // Remove the inventory's object, because a person's object has taken over.
+      // Remove the object that the operator created, because a person's object has taken over.
       if (entry?.kind === 'Usable' && leading.status?.replicas !== undefined)
         await inventory.remove(object, entry.cluster, signal);
       return BLOCKED_RECHECK_MS;
@@ -128,8 +128,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // Advise deleting the inventory's objects by hand: backup tools restore objects without their owners, so the
-    // garbage collector leaves them.
+    // Advise deleting the objects that the operator created by hand: backup tools restore objects without their owners,
+    // so the garbage collector leaves them.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all objects that its inventory made'),

@@ -18,7 +18,7 @@ export interface Past {
   readonly losses: ReadonlyMap<SafekeeperId, { readonly sinceMs: number }>;
   /** Whether an earlier operator process has seen the timeline. */
   readonly isInherited: boolean;
-  /** Whether any safekeeper is known to have had it. */
+  /** Whether any safekeeper is known to have had the timeline. */
   readonly wasSeen: boolean;
 }
 

@@ -44,7 +44,7 @@ export function planStuck(
   });
   const [first] = stuck.sort((a, b) => a.sinceMs - b.sinceMs);
   if (first === undefined) return undefined;
-  // Wait before reporting it: a safekeeper that was away gets its WAL within seconds of its return.
+  // Wait before reporting the replica as stuck: a safekeeper that was away gets its WAL within seconds of its return.
   const untilMs = first.sinceMs + policy.unknownTimeoutMs;
   if (nowMs < untilMs) return { kind: 'Settled', untilMs };
   const note =

@@ -1,6 +1,6 @@
 // "Starts in pods" in docs/internals/starts.md: which id a pod's safekeeper has, and whether its roster can be trusted.
 
-/** The parts of a roster that say whose it is. */
+/** The fields of a roster that say which pod it was written for. */
 export interface RosterAddress {
   readonly namespace?: string | undefined;
   readonly pod?: string | undefined;

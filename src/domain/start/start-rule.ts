@@ -22,9 +22,9 @@ export interface Debt {
   readonly own: OwnState;
   /** Whether the timeline has a membership generation; undefined if no source has said. */
   readonly hasGeneration: boolean | undefined;
-  /** Why the last attempt to restore it failed; undefined before the first. */
+  /** Why the last attempt to restore the timeline failed; undefined before the first attempt. */
   readonly refusal: string | undefined;
-  /** The states of the other members at that attempt; empty if they are not known. */
+  /** The states of the other members at the last attempt; empty if they are not known. */
   readonly others: readonly ReplicaStateKind[];
 }
 

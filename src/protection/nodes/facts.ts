@@ -37,7 +37,7 @@ export interface Surroundings {
   readonly classes: readonly StorageClass[];
   /** The pod that the workload would create now, if the safekeeper has one. */
   readonly next: Pod | undefined;
-  /** How many pods that workload wants. */
+  /** How many pods the safekeeper's workload wants. */
   readonly podCount?: number | undefined;
   /** The pod's claims other than the one with the safekeeper's data, unless they are being deleted. */
   readonly otherClaims: readonly Claim[];
@@ -71,7 +71,7 @@ export interface DiskFacts extends Surroundings {
    * and may accept a majority on one node.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
-  /** A person gives the disk up, although timelines need it. */
+  /** Set if a person gives the disk up, although timelines need it. */
   readonly acceptsLoss?: boolean | undefined;
   readonly nowMs: number;
 }

@@ -19,9 +19,9 @@ export interface SafekeeperHandle extends SafekeeperAccess {
   readonly peerClient: SafekeeperClient | undefined;
   /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;
-  /** Free space on its disk. */
+  /** Free space on the safekeeper's disk. */
   readonly space: DiskSpace;
-  /** Start of its current process. */
+  /** When the safekeeper's current process started. */
   readonly process: SharedReading<ProcessStart | 'NotOffered'>;
   /** Whether there is no address, so that every request fails as `Unreachable`. */
   readonly isAbsent: boolean;

@@ -14,13 +14,13 @@ import { type Lifted, liftedIn } from './lifted-seals.ts';
 export interface SafekeeperPod {
   readonly name: string;
   readonly uid: string;
-  /** Undefined while it has no address. */
+  /** The safekeeper's URL; undefined while the pod has no address. */
   readonly url: string | undefined;
-  /** Why its safekeeper does not run, if that is known. */
+  /** Why the pod's safekeeper does not run, if that is known. */
   readonly trouble?: PodTrouble | undefined;
   readonly node?: string | undefined;
   readonly ip?: string | undefined;
-  /** The restart count of its containers. */
+  /** The restart count of the pod's containers. */
   readonly restarts?: number;
   readonly isTerminating?: boolean;
   readonly isUnready?: boolean;
@@ -34,7 +34,7 @@ export interface SafekeeperPod {
    * replica.
    */
   readonly sealed?: RestoreReport['sealed'];
-  /** Where its seals can be lifted, if it has any. */
+  /** The container and directory in which the pod's seals can be lifted, if it has any. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   readonly lifted?: Lifted;
   /** Set if its `restore` container can read remote storage for a rescue, or if that of the next pod could. */

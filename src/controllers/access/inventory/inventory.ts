@@ -21,15 +21,15 @@ export interface SafekeeperView {
         readonly isRestoring?: boolean;
       }
     /**
-     * It responds with a wrong id, or another address claims its id. Its responses are not used ("Verified ids" in
-     * docs/internals/recovery.md).
+     * The safekeeper responds with a wrong id, or another address claims its id. Its responses are not used ("Verified
+     * ids" in docs/internals/recovery.md).
      */
     | ({ readonly kind: 'IdConflict' } & IdConflict)
     | { readonly kind: 'Refused'; readonly problem: string };
   /** The safekeeper's timelines, by `tenant/timeline`; undefined until it has sent its first list. */
   readonly timelines: ReadonlyMap<string, TimelineName> | undefined;
   readonly lastSeenMs: number | undefined;
-  /** Start of its process, if it has reported one. */
+  /** When the safekeeper's process started, if it has reported that. */
   readonly process?: ProcessStart | undefined;
   /** Monotonic time in ms since when nothing at all has responded there. */
   readonly downSinceMs?: number | undefined;
@@ -42,7 +42,7 @@ export interface SafekeeperView {
 /** The last scan of a cluster. */
 export interface Inventory {
   readonly views: ReadonlyMap<SafekeeperId, SafekeeperView>;
-  /** Monotonic time in ms at which it began. */
+  /** Monotonic time in ms at which the scan began. */
   readonly startedMs: number;
 }
 
