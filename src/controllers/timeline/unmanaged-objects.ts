@@ -72,7 +72,7 @@ export class UnmanagedObjects {
     return true;
   }
 
-  /** The object's problem, or the time in ms until it may have one. */
+  /** Returns the problem to report for the object, or else the time in ms after which to check it again. */
   // oxlint-disable-next-line complexity
   private async judge(
     object: SafekeeperTimeline,

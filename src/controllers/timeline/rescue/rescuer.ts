@@ -220,9 +220,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. Once the baseline knows of another history, its `lostBranches` keep only
- * those that are stored as lost. A plan also lists branches whose branch point a crashed pageserver lacks only for a
- * moment.
+ * The stored plan, as input for the next plan. A plan's `lostBranches` can include branches whose branch point a
+ * crashed pageserver lacks only for a moment. So once the baseline knows of another history, only the branches that
+ * `BranchFacts` has as lost are carried over.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
