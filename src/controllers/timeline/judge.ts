@@ -108,7 +108,7 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
   if (learnMissingBranchPoint(observed, acted))
-    return { kind: 'Observing', message: 'A branch begins behind the end of all replicas. They are read again.' };
+    return { kind: 'Observing', message: 'A branch begins after the end of all replicas. They are read again.' };
   if (awaitsAncestry(observed, isNew))
     return {
       kind: 'Observing',
