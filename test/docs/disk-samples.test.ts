@@ -47,11 +47,9 @@ async function lostDisk() {
 
 test('restore refills an empty disk', async () => {
   const places = await lostDisk();
-  expectSample(
-    'restore',
-    await type(`safekeeper-operator restore --data-dir /data --id 3 ${PEERS}`, { places }),
-    VARIES,
-  );
+  const output = await type(`safekeeper-operator restore --data-dir /data --id 3 ${PEERS}`, { places });
+  // Only a slow machine gets as far as a line of progress.
+  expectSample('restore', output.replaceAll(/^.*"msg":"restoring"}\n/gm, ''), VARIES);
 });
 
 test('a timeline goes through a file', async () => {
