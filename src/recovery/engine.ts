@@ -13,8 +13,9 @@ import { type Confirmation, confirmIntent, type Recheck } from '../domain/recove
 import type { RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import { type Planned, planRecovery } from '../domain/recovery/recovery-plan.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
+import { readReplicas } from './access/read-replicas.ts';
 import type { KnownDisks } from './known-disks.ts';
-import { type FenceTarget, letSettle, type RaisedFence, raiseFence } from './raise-fence.ts';
+import { type FenceTarget, letCatchUp, letSettle, type RaisedFence, raiseFence } from './raise-fence.ts';
 
 /** Access to the members of one timeline. Each read returns undefined without a response. */
 export interface RecoverySite extends FenceTarget {
@@ -64,9 +65,10 @@ export class RecoveryEngine {
     }
   }
 
-  /** Raises the fence, and waits until a copy may begin. */
+  /** Lets a lagging witness catch up, raises the fence, and waits until a copy may begin. */
   async fence(intent: RecoveryIntent, signal: AbortSignal): Promise<RaisedFence> {
-    const raised = await raiseFence(intent, this.site, signal);
+    const reads = await letCatchUp(intent, this.site, signal);
+    const raised = await raiseFence(intent, reads, this.site, signal);
     if (raised.kind === 'Raised') await letSettle(intent, raised, this.site, signal);
     return raised;
   }
@@ -90,7 +92,11 @@ export class RecoveryEngine {
    * lacks. The configuration lets the replica vote, so the replica first gets the term below which it must not vote.
    */
   async refill({ fence, raised, admits, recipient }: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
-    if (admits === undefined) return await raiseFence({ fence, raised, duringElection: false }, this.site, signal);
+    if (admits === undefined) {
+      // A hollow replica endangers commits, so this fence waits for no lagging witness.
+      const reads = await readReplicas(this.site.source, raised, signal);
+      return await raiseFence({ fence, raised, duringElection: false }, reads, this.site, signal);
+    }
     const { clientOf, timeline } = this.site;
     try {
       await clientOf(recipient)?.termBump(timeline, admits.term, signal);

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { isCatchingUp, isFarBehind, lagOf } from '../domain/recovery/catch-up.ts';
 import { isConnected, isElectionUnderWay, isSettled } from '../domain/recovery/fence.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Observation, ReplicaStatus } from '../domain/observation.ts';
@@ -26,19 +27,43 @@ export type RaisedFence =
 
 type Raising = Pick<RecoveryIntent, 'fence' | 'raised' | 'duringElection'> & { readonly donor?: SafekeeperId };
 
-const SETTLE_INTERVAL_MS = 100;
+const READ_INTERVAL_MS = 100;
+
+/**
+ * Reads the members until a fence would not leave commits waiting for a lagging witness, for 15 seconds at most. Returns
+ * the last read. Throws only the signal's reason.
+ */
+export async function letCatchUp(
+  intent: Pick<RecoveryIntent, 'fence' | 'raised' | 'witnesses' | 'members'>,
+  { source }: Pick<FenceTarget, 'source'>,
+  signal: AbortSignal,
+): Promise<Observation> {
+  let reads = await readReplicas(source, intent.raised, signal);
+  const first = lagOf(intent, reads);
+  if (first === undefined || !isFarBehind(first)) return reads;
+  const sinceMs = source.clock.monotonicMs();
+  for (let previous = first; ; ) {
+    await source.clock.sleep(READ_INTERVAL_MS, signal);
+    reads = await readReplicas(source, intent.raised, signal);
+    const now = lagOf(intent, reads);
+    if (now === undefined || !isCatchingUp({ first, previous, now }, source.clock.monotonicMs() - sinceMs))
+      return reads;
+    previous = now;
+  }
+}
 
 /**
  * Raises all members at once to the fence's term. Members that have it are left alone, so repeating this interrupts
  * nobody. A donor persists its state with a new term, or on request, because a copy is made from its disk.
- * `confirmIntent` decides whether enough were raised. Throws only the signal's reason.
+ * `reads` must have been taken just now. `confirmIntent` decides whether enough were raised. Throws only the signal's reason.
  */
 export async function raiseFence(
   { fence, raised, duringElection, donor }: Raising,
+  reads: Observation,
   { timeline, source, clientOf }: FenceTarget,
   signal: AbortSignal,
 ): Promise<RaisedFence> {
-  const before = answeredOf(await readReplicas(source, raised, signal));
+  const before = answeredOf(reads);
   const isRaised = (id: SafekeeperId) => before.some((each) => each.id === id && each.status.term >= fence.term);
   const lower = raised.filter((id) => !isRaised(id));
   if (lower.length > 0 && !duringElection && isElectionUnderWay(before)) return { kind: 'Election' };
@@ -67,7 +92,7 @@ export async function letSettle(
   for (;;) {
     const now = answeredOf(await readReplicas(source, intent.raised, signal));
     if (isSettled(now, intent, { sinceMs: source.clock.monotonicMs() - atMs, interrupts })) return;
-    await source.clock.sleep(SETTLE_INTERVAL_MS, signal);
+    await source.clock.sleep(READ_INTERVAL_MS, signal);
   }
 }
 

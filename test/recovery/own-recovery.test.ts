@@ -123,6 +123,29 @@ describe('with a compute', () => {
     }
   });
 
+  test.each([
+    ['is level', 4, 1_600],
+    ['has not moved for 2 s', 0, 2_000],
+  ])('beside a witness that lags by 64 MiB, terms are raised when it %s', async (_, mibPerRead, raisedAtMs) => {
+    const endOf = (mib: number) => (mib * 2 ** 20).toString(16);
+    first.script.replica!.flushLsn = endOf(66);
+    second.script.replica!.flushLsn = endOf(2);
+    const recovery = await open();
+    const decision = await recovery.decide(never);
+    if (decision.kind !== 'Act') throw new Error(`decided to ${decision.kind}`);
+    const stop = new AbortController();
+    const confirming = recovery.confirm(decision.intent, stop.signal).catch(() => undefined);
+    for (let reads = 1; clock.monotonicMs() < raisedAtMs; reads++) {
+      await expect.poll(() => clock.pendingSleepsMs(), { interval: 2 }).toEqual([100]);
+      expect([...posts(first), ...posts(second)]).toEqual([]);
+      second.script.replica!.flushLsn = endOf(2 + reads * mibPerRead);
+      await clock.advance(100);
+    }
+    await expect.poll(() => [posts(first), posts(second)]).toEqual([['term_bump'], ['term_bump']]);
+    stop.abort();
+    await confirming;
+  });
+
   test('WhenIdle waits 15 s for a moment without a compute', async () => {
     const recovery = await open({ fencing: 'WhenIdle' });
     expect(await recovery.decide(never)).toMatchObject({ kind: 'Wait', reason: 'WaitingForCompute' });

@@ -186,24 +186,6 @@ describe('a connected compute', () => {
     });
   });
 
-  test('continues while a lagging witness catches up, if the copy takes long', () => {
-    const GIB = 1024 ** 3;
-    const behind = (lagMiB: number, snapshotSizeBytes: number) => ({
-      1: present({ compute: 'Streaming', flushLsn: GIB, snapshotSizeBytes }),
-      2: present({ compute: 'Streaming', flushLsn: GIB - lagMiB * 1024 ** 2 }),
-      3: LOST,
-    });
-    expect(plan(behind(20, 2 * GIB))).toMatchObject({
-      ...WAITING,
-      message: expect.stringMatching(/safekeeper 2 is 20 MiB behind.* 20 s/),
-    });
-    expect(plan(behind(16, 2 * GIB))).toMatchObject({ kind: 'Pull' });
-    expect(plan(behind(20, GIB / 4))).toMatchObject({ kind: 'Pull' });
-    expect(plan(behind(20, 2 * GIB), { policy: { unknownTimeoutMs: NOW_MS - GRACE_MS } })).toMatchObject({
-      kind: 'Pull',
-    });
-  });
-
   test('is mentioned in a proposal that restarts it', () => {
     const policy = { mode: 'Propose' } as const;
     expect(plan(BUSY, { policy })).toMatchObject({

@@ -5,6 +5,7 @@ import type { World } from '../world.ts';
 
 const BUSY = { busy: 1, generations: 'Everywhere', fencing: 'Always' } as const;
 const COPY_S = 2;
+const LAG_RECORDS = 40;
 
 /** The compute commits with safekeepers 1 and 3 alone, and 3 loses its disk. */
 async function loseTheSecondVoice(world: World): Promise<void> {
@@ -87,3 +88,38 @@ test('restore plans anew after it has copied ahead, and removes that WAL when it
     await world.pass(1);
     expect(removals).toBe(1);
   }));
+
+/** Safekeeper 2 keeps its connection, but falls megabytes behind. Returns its lag in records at each raise of a term. */
+async function letWitnessLag(world: World): Promise<number[]> {
+  const { neon } = world;
+  const [timeline] = neon.timelines;
+  const endOf = (id: number) => neon.safekeeper(id).replica(timeline)!.log.end;
+  timeline.compute!.delayedTo = [2];
+  expect(await world.within(120, () => endOf(1) - endOf(2) > LAG_RECORDS)).toBe(true);
+  const lags: number[] = [];
+  neon.on('fence', () => lags.push(endOf(1) - endOf(2)));
+  return lags;
+}
+
+test('a witness that lags catches up before the fence', () =>
+  scenario(BUSY, async (world) => {
+    const { neon } = world;
+    const [timeline] = neon.timelines;
+    const lags = await letWitnessLag(world);
+    neon.on('copyAhead', () => void world.pass(0.5).then(() => (timeline.compute!.delayedTo = [])));
+    world.wipeAndRestore(neon.safekeeper(3));
+    expect(await world.within(40, () => world.isIntact(timeline, 3))).toBe(true);
+    expect(lags).toHaveLength(2);
+    expect(Math.max(...lags)).toBeLessThan(5);
+  }));
+
+test.each(['wipe', 'wipeAndRestore'] as const)(
+  'a witness that never catches up does not prevent the copy: %s',
+  (lose) =>
+    scenario(BUSY, async (world) => {
+      const lags = await letWitnessLag(world);
+      world[lose](world.neon.safekeeper(3));
+      expect(await world.within(60, () => world.isIntact(world.neon.timelines[0], 3))).toBe(true);
+      expect(lags[0]).toBeGreaterThan(LAG_RECORDS);
+    }),
+);

@@ -1,0 +1,62 @@
+import type { SafekeeperId } from '../ids.ts';
+import { type Lsn, maxLsn } from '../lsn.ts';
+import { areMajority } from '../membership.ts';
+import { answersOf, type Observation } from '../observation.ts';
+import type { RecoveryIntent } from './recovery-intent.ts';
+
+// "A lagging witness first" in docs/internals/recovery.md. It decides when a fence is raised, never whether a copy is safe.
+
+/** Witnesses that keep up with a busy compute differ by less than this. */
+const FAR_BEHIND_BYTES = 1024n * 1024n;
+/** Postgres writes a record of its own every 15 s. That ends the stall which a fence can cause beside a lagging witness. */
+const WAIT_MAX_MS = 15_000;
+/** A safekeeper that is busy receiving WAL flushes it once a second, so its pace shows only after two. */
+const PACE_KNOWN_MS = 2_000;
+
+/** How far the witnesses that a commit needs are behind the most advanced one. */
+export interface Lag {
+  /** A majority has the WAL up to here. */
+  readonly reachedLsn: Lsn;
+  /** The most advanced witness has it up to here. */
+  readonly endLsn: Lsn;
+}
+
+type Fencing = Pick<RecoveryIntent, 'witnesses'> & {
+  readonly fence: Pick<RecoveryIntent['fence'], 'term'>;
+  readonly members: { readonly sets: ReadonlyArray<readonly SafekeeperId[]> };
+};
+
+/**
+ * Undefined when a wait would gain nothing: the fence is raised already, or no compute streams to a majority, so that
+ * commits need the new replica anyway.
+ */
+export function lagOf({ witnesses, fence, members }: Fencing, observation: Observation): Lag | undefined {
+  const streaming = answersOf(observation).filter(
+    ({ id, status }) => witnesses.includes(id) && status.compute === 'Streaming' && status.term < fence.term,
+  );
+  const ends = streaming.map(({ status }) => status.flushLsn);
+  const holdersOf = (end: Lsn) => streaming.filter(({ status }) => status.flushLsn >= end).map(({ id }) => id);
+  const reached = ends.filter((end) => areMajority(holdersOf(end), members.sets));
+  if (reached.length === 0) return undefined;
+  return { reachedLsn: reached.reduce(maxLsn), endLsn: ends.reduce(maxLsn) };
+}
+
+/** Whether the fence begins to wait. */
+export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
+  return endLsn - reachedLsn > FAR_BEHIND_BYTES;
+}
+
+/**
+ * Whether the fence goes on waiting. It does until the lagging witness has all WAL of the `previous` read, because only
+ * then are the waiting commits acknowledged. It stops as soon as that witness, at its pace since the `first` read, would
+ * need more than 15 s in all.
+ */
+export function isCatchingUp(
+  { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,
+  waitedMs: number,
+): boolean {
+  if (now.reachedLsn >= previous.endLsn || waitedMs >= WAIT_MAX_MS) return false;
+  if (waitedMs < PACE_KNOWN_MS) return true;
+  const bytesPerMs = Number(now.reachedLsn - first.reachedLsn) / waitedMs;
+  return Number(previous.endLsn - now.reachedLsn) <= bytesPerMs * (WAIT_MAX_MS - waitedMs);
+}
