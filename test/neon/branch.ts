@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { parseLsn } from '../../src/domain/lsn.ts';
-import { ask, ENVIRONMENT, killDaemon, run, seconds, sleep, until, within } from './machine.ts';
-import { CONTROLLER_URL, type Neon, urlOf } from './neon.ts';
+import { ask, ENVIRONMENT, killDaemon, longestGap, run, seconds, sleep, until, within } from './machine.ts';
+import { CONTROLLER_URL, IDS, type Neon, urlOf } from './neon.ts';
 import { POSTGRES } from './programs.ts';
 
 const COMMIT_INTERVAL_S = 0.1;
@@ -25,11 +25,13 @@ export class Branch {
   readonly errors: string[] = [];
   /** Whether the client begins new commits. */
   isWriting = true;
+  /** Of the last bulk load, once it is acknowledged. */
+  bulkRows: number | undefined;
+  /** Counts the ends of computes. */
+  ends = 0;
   private readonly neon: Neon;
   private readonly acknowledgedAtS: number[] = [];
   private port: number | undefined;
-  /** Counts the ends of computes. */
-  private ends = 0;
 
   constructor(neon: Neon, name: string, timeline: string, rows: Iterable<number> = []) {
     this.neon = neon;
@@ -83,10 +85,10 @@ export class Branch {
     await this.neon.local('endpoint', 'stop', this.name);
   }
 
-  async sql(text: string): Promise<string> {
+  async sql(text: string, limitS = 60): Promise<string> {
     const [program = '', ...args] = this.psql();
     return (
-      await promisify(execFile)(program, [...args, '-c', text], { env: ENVIRONMENT, timeout: 60_000 })
+      await promisify(execFile)(program, [...args, '-c', text], { env: ENVIRONMENT, timeout: limitS * 1_000 })
     ).stdout.trim();
   }
 
@@ -103,14 +105,20 @@ export class Branch {
 
   /** The longest time without an acknowledgement since then. */
   pauseSince(sinceS: number): number {
-    const times = [sinceS, ...this.acknowledgedAtS.filter((atS) => atS > sinceS), seconds()];
-    return Math.max(...times.slice(1).map((atS, index) => atS - times[index]!));
+    return longestGap(this.acknowledgedAtS, sinceS, seconds());
   }
 
   async untilIngested(): Promise<void> {
     const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
     const isLevel = (each) => each.timeline_id !== this.timeline || parseLsn(each.last_record_lsn)! >= end;
     await until('ingestion', async () => (await this.neon.positions()).every(isLevel));
+  }
+
+  /** Until every safekeeper has the WAL that is written by now. */
+  async untilLevel(): Promise<void> {
+    const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
+    for (const id of IDS)
+      await until('a level replica', async () => parseLsn((await this.replica(id))?.flush_lsn ?? '0/0')! >= end);
   }
 
   async branch(name: string): Promise<Branch> {
@@ -151,7 +159,7 @@ export class Branch {
     return run('amcheck', [join(POSTGRES, 'v17/bin/pg_amcheck'), ...this.login(), ...checks, 'postgres']);
   }
 
-  private login(): string[] {
+  login(): string[] {
     return ['-h', '127.0.0.1', '-p', `${this.port}`, '-U', 'cloud_admin'];
   }
 

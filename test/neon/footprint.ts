@@ -8,12 +8,20 @@ const STORED = [
   '/api/v1/namespaces/default/pods',
 ];
 /** By how much each figure may differ from one third of a run to the next. */
-const TOLERANCES = { 'MiB resident': 16, 'MiB of heap': 4, descriptors: 8, timers: 8, series: 40, 'KiB stored': 8 };
+const TOLERANCES = {
+  'MiB resident': 16,
+  'MiB of live heap': 4,
+  descriptors: 8,
+  timers: 8,
+  series: 40,
+  'KiB stored': 8,
+};
 
 export type Footprint = Record<keyof typeof TOLERANCES, number>;
 
 /** What the operator holds now, in its process and in Kubernetes. */
 export async function readFootprint(kubernetes: Kubernetes): Promise<Footprint> {
+  const heap = await kubernetes.operatorHeap();
   const page = await (await fetch(METRICS_URL, { signal: AbortSignal.timeout(60_000) })).text();
   const series = page.split('\n').filter((line) => /^\w/.test(line));
   const valueOf = (name: string) => {
@@ -23,7 +31,7 @@ export async function readFootprint(kubernetes: Kubernetes): Promise<Footprint> 
   };
   return {
     'MiB resident': valueOf('process_resident_memory_bytes') / 2 ** 20,
-    'MiB of heap': valueOf('nodejs_heap_size_used_bytes') / 2 ** 20,
+    'MiB of live heap': heap.reduce((sum, space) => sum + space.space_used_size, 0) / 2 ** 20,
     descriptors: valueOf('process_open_fds'),
     timers: valueOf('nodejs_active_resources{type="Timeout"}'),
     series: series.length,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
 import { LAST_COPY_HISTORIES } from './last-copy.ts';
+import { LOAD_HISTORIES } from './loads.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import { ONE_NODE_HISTORIES } from './one-node.ts';
@@ -332,6 +333,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     },
   },
 
+  ...LOAD_HISTORIES,
   ...RESCUE_HISTORIES,
   ...REMOTE_WAL_HISTORIES,
   ...ONE_NODE_HISTORIES,

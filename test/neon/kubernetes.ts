@@ -1,11 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { HeapSpaceInfo } from 'node:v8';
 import { Agent, fetch } from 'undici';
 import { PROGRAM } from '../support/cli/run-built.ts';
 import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../support/kubernetes/kube-apiserver.ts';
 import { nodeNamed } from '../support/protection/nodes.ts';
-import { DIRECTORY, kill, run, start, until } from './machine.ts';
+import { DIRECTORY, kill, run, sleep, start, until } from './machine.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';
 
@@ -13,6 +14,7 @@ const SYSTEM = 'safekeeper-operator';
 const API = '/apis/safekeeper.dev/v1alpha1/namespaces/default';
 const ASSETS = process.env['KUBEBUILDER_ASSETS'] ?? '';
 const KUBECONFIG = `--kubeconfig=${join(DIRECTORY, 'kubeconfig')}`;
+const COLLECTOR = ['--expose-gc', `--import=${join(import.meta.dirname, 'collect-garbage.mjs')}`];
 
 /** A real API server, with the operator as deploy/ installs it. */
 export class Kubernetes {
@@ -57,10 +59,36 @@ export class Kubernetes {
     return kill(this.operator);
   }
 
+  async freezeOperator(durationS: number): Promise<void> {
+    this.operator!.kill('SIGSTOP');
+    await sleep(durationS);
+    this.operator!.kill('SIGCONT');
+  }
+
+  /** The CPU time of its process so far. */
+  operatorCpuS(): number {
+    const [user, system] = readFileSync(`/proc/${this.operator!.pid}/stat`, 'utf8')
+      .split(') ')[1]!
+      .split(' ')
+      .slice(11);
+    return (Number(user) + Number(system)) / 100;
+  }
+
+  /** The spaces of its heap after a full collection. */
+  async operatorHeap(): Promise<HeapSpaceInfo[]> {
+    const path = join(DIRECTORY, 'heap.json');
+    rmSync(path, { force: true });
+    this.operator!.kill('SIGUSR2');
+    await until('a collection', () => existsSync(path));
+    return JSON.parse(readFileSync(path, 'utf8'));
+  }
+
   async restartOperator(): Promise<void> {
     await this.killOperator();
     const flags = ['--kubeconfig=operator-kubeconfig', '--no-leader-elect', `--webhook=${SYSTEM}-webhook`];
-    this.operator = start('operator', [process.execPath, PROGRAM, 'operator', ...flags], { HOSTNAME: 'operator' });
+    this.operator = start('operator', [process.execPath, ...COLLECTOR, PROGRAM, 'operator', ...flags], {
+      HOSTNAME: 'operator',
+    });
   }
 
   /** The JSON of a successful response; otherwise undefined. */

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
@@ -27,6 +28,24 @@ export function say(text: string): void {
 
 export function sleep(durationS: number): Promise<void> {
   return setTimeout(durationS * 1_000);
+}
+
+/** The longest part of that interval without one of the times, which are in order. */
+export function longestGap(timesS: readonly number[], fromS: number, untilS: number): number {
+  const times = [fromS, ...timesS.filter((atS) => fromS < atS && atS < untilS), untilS];
+  return times.slice(1).reduce((longest, atS, index) => Math.max(longest, atS - times[index]!), 0);
+}
+
+/** The returned function says how many cores of the machine were busy since this call. */
+export function busyCores(): () => number {
+  const busyS = () =>
+    cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) / 1_000;
+  const [beforeS, startS] = [busyS(), seconds()];
+  return () => (busyS() - beforeS) / (seconds() - startS);
+}
+
+export function formatFigure(value: number): string {
+  return value.toFixed(Number.isInteger(value) ? 0 : Math.abs(value) < 2 ? 2 : 1);
 }
 
 /** Undefined when it does not come true in time. */

@@ -7,7 +7,7 @@ export const POSTGRES = process.env['POSTGRES_DISTRIB_DIR'] ?? '';
 export const ISOLATE = join(import.meta.dirname, 'isolate');
 
 const NEON_PROGRAMS = ['neon_local', 'safekeeper', 'storage_broker', 'pageserver', 'storage_controller', 'compute_ctl'];
-const POSTGRES_PROGRAMS = ['v17/bin/postgres', 'v17/bin/psql', 'v17/bin/pg_amcheck'];
+const POSTGRES_PROGRAMS = ['v17/bin/postgres', 'v17/bin/psql', 'v17/bin/pg_amcheck', 'v17/bin/pgbench'];
 /** The version that neon_local picks for the storage controller's database. Computes run 17. */
 export const CONTROLLERS_POSTGRES = ['v16', 'v15', 'v14'].find((name) => existsSync(join(POSTGRES, name))) ?? 'v17';
 

@@ -1,11 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cp, rm } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { podMarks } from '../../src/api/protection.ts';
 import { PROGRAM } from '../support/cli/run-built.ts';
 import { type Kubernetes, PODS } from './kubernetes.ts';
-import { ask, DIRECTORY, kill, say, sleep, start, until } from './machine.ts';
+import { ask, DIRECTORY, kill, say, seconds, sleep, start, until } from './machine.ts';
 import { addressOf, BROKER, gatePortOf, HTTP_PORT, urlOf, WAL_PORT } from './neon.ts';
 import { NEON_BIN } from './programs.ts';
 
@@ -13,6 +14,8 @@ export const POD_LABELS = { app: 'safekeeper' };
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POLL_S = 0.2;
+/** A throttled connection makes up for this much of a delay. */
+const THROTTLE_SLACK_S = 0.2;
 export const REMOTE = join(DIRECTORY, 'remote');
 
 interface InitContainer {
@@ -56,6 +59,7 @@ export class Safekeeper {
   private readonly stalled = new Set<Socket>();
   private process: ChildProcess | undefined;
   private isCut = false;
+  private bytesPerSecond: number | undefined;
   private isWanted = false;
   private running: Promise<void> | undefined;
 
@@ -98,9 +102,10 @@ export class Safekeeper {
   /** Stops it, and gives it an empty disk or a snapshot. */
   async replaceDisk(snapshot?: string): Promise<void> {
     await this.stop();
-    rmSync(this.disk, { recursive: true });
+    // Computes reach the other safekeepers through this process, so it must not block.
+    await rm(this.disk, { recursive: true });
     if (snapshot === undefined) mkdirSync(this.disk);
-    else cpSync(snapshot, this.disk, { recursive: true });
+    else await cp(snapshot, this.disk, { recursive: true });
     say(`safekeeper ${this.id} has ${snapshot === undefined ? 'lost its disk' : 'a volume from a snapshot'}`);
   }
 
@@ -117,6 +122,11 @@ export class Safekeeper {
   cutFromComputes(isCut = true): void {
     this.isCut = isCut;
     if (isCut) for (const socket of this.connections) socket.destroy();
+  }
+
+  /** Until `bytesPerSecond` is undefined, no more than that reaches it from computes. */
+  throttle(bytesPerSecond: number | undefined): void {
+    this.bytesPerSecond = bytesPerSecond;
   }
 
   /** From now on nothing arrives on its present connections with computes, and it does not see them end. */
@@ -140,6 +150,14 @@ export class Safekeeper {
         .on('close', () => (this.connections.delete(one), other.destroy()));
       one.pipe(other);
     }
+    let dueS = 0;
+    from.on('data', ({ length }) => {
+      if (this.bytesPerSecond === undefined) return;
+      dueS = Math.max(dueS, seconds() - THROTTLE_SLACK_S) + length / this.bytesPerSecond;
+      if (dueS <= seconds()) return;
+      from.pause();
+      void sleep(dueS - seconds()).then(() => from.resume());
+    });
   }
 
   private async runPod(): Promise<void> {

@@ -1,7 +1,9 @@
 import { Branch } from './branch.ts';
+import { lostBulkRows } from './bulk-load.ts';
 import { Kubernetes } from './kubernetes.ts';
-import { say, until, within } from './machine.ts';
+import { formatFigure, say, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, Neon, PAGESERVER_TLS_PORT, PAGESERVER_URL, SPARE_ID } from './neon.ts';
+import { Pgbench } from './pgbench.ts';
 import { POD_LABELS, Safekeeper } from './safekeeper.ts';
 
 /** `Operator`: it heals, but pods get no `restore`. `Plain`: Neon by itself. */
@@ -14,6 +16,7 @@ export interface SiteOptions {
   readonly isRescue?: boolean;
   /** The tenant has two shards, pageserver and storage controller need tokens, and the pageserver is reached by TLS. */
   readonly isHosted?: boolean;
+  readonly hasRemoteStorage?: boolean;
 }
 
 /** How a history has ended. */
@@ -35,6 +38,7 @@ export class Site {
   /** Of every branch. */
   members = IDS;
   private readonly safekeepers: Safekeeper[];
+  private pgbench: Pgbench | undefined;
   private readonly faults: string[] = [];
   private readonly figures: Record<string, number> = {};
 
@@ -52,6 +56,7 @@ export class Site {
       hasGenerations = false,
       isRescue = false,
       isHosted = false,
+      hasRemoteStorage = true,
       namesController = hasGenerations || isRescue,
     }: SiteOptions,
   ): Promise<Site> {
@@ -66,6 +71,7 @@ export class Site {
       new Neon({ hasGenerations, flushesSoon: !isRescue, isHosted }),
       mode === 'Plain' ? undefined : await Kubernetes.start(spec),
     );
+    for (const each of site.safekeepers) each.hasRemoteStorage = hasRemoteStorage;
     const startSafekeepers = async () => {
       if (mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
       await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
@@ -99,6 +105,20 @@ export class Site {
     return this.branches.at(-1)!;
   }
 
+  /** On the branch `main`. */
+  async startPgbench(): Promise<Pgbench> {
+    this.pgbench ??= await Pgbench.initialize(this.main);
+    await this.pgbench.start();
+    return this.pgbench;
+  }
+
+  /** Acknowledged rows of all clients that the branch does not have. It stops pgbench there, and checks its sums. */
+  async countLostRows(branch: Branch): Promise<number> {
+    const { lost = 0, faults = [] } = (branch === this.main ? await this.pgbench?.audit() : undefined) ?? {};
+    for (const fault of faults) this.check(false, fault);
+    return lost + (await branch.lostRows()).length + (await lostBulkRows(branch));
+  }
+
   check(holds: unknown, otherwise: string): void {
     if (!holds) this.faults.push(otherwise);
     if (!holds) say(`FAULT: ${otherwise}`);
@@ -106,8 +126,8 @@ export class Site {
 
   /** Of several values the largest counts. */
   measure(what: string, value: number): void {
-    say(`${what}: ${value.toFixed(1)}`);
-    this.figures[what] = Math.max(value, this.figures[what] ?? 0);
+    say(`${what}: ${formatFigure(value)}`);
+    this.figures[what] = Math.max(value, this.figures[what] ?? value);
   }
 
   /** Until the operator has read the current pods, and says 3/3 of every branch. */
@@ -126,7 +146,7 @@ export class Site {
         await branch.kill();
         branch.isWriting = true;
         await branch.start();
-        lostRows += (await branch.lostRows()).length;
+        lostRows += await this.countLostRows(branch);
         const strays = await branch.strayRows();
         this.check(
           strays.length === 0,

@@ -1,8 +1,9 @@
 import { randomInteger, seededRandom } from '../support/seeded-random.ts';
 import type { Branch } from './branch.ts';
+import { bulkLoad } from './bulk-load.ts';
 import { compareThirds, type Footprint, readFootprint } from './footprint.ts';
 import type { History } from './histories.ts';
-import { ask, say, seconds, sleep, until } from './machine.ts';
+import { ask, formatFigure, say, seconds, sleep, until } from './machine.ts';
 import { CONTROLLER_URL, IDS, urlOf } from './neon.ts';
 import type { Site } from './site.ts';
 
@@ -11,6 +12,7 @@ import type { Site } from './site.ts';
 const BRANCHES = 3;
 const ROUNDS_A_BRANCH = 4;
 const SAMPLES_MIN = 15;
+const BULK_MIB = 50;
 
 interface Target {
   readonly id: number;
@@ -22,6 +24,12 @@ const FAULTS: Readonly<Record<string, (site: Site, target: Target) => Promise<vo
   async 'a disk is lost'(site, { id }) {
     await site.safekeeper(id).replaceDisk();
     await site.safekeeper(id).start();
+  },
+  async 'a disk is lost during a bulk load'(site, { id, branch }) {
+    await bulkLoad(branch, BULK_MIB, 0.3, async () => {
+      await site.safekeeper(id).replaceDisk();
+      await site.safekeeper(id).start();
+    });
   },
   async 'a disk is lost while a compute is suspended'(site, { id, branch }) {
     await branch.suspend();
@@ -88,8 +96,8 @@ async function deleteOldestBranch(site: Site): Promise<void> {
 
 async function checkClient(site: Site, branch: Branch): Promise<void> {
   if (!(await branch.commits())) throw new Error(`commits hang on ${branch.name}: ${branch.errors.join()}`);
-  const lost = await branch.lostRows();
-  site.check(lost.length === 0, `${branch.name} has lost ${lost.length} rows`);
+  const lost = await site.countLostRows(branch);
+  site.check(lost === 0, `${branch.name} has lost ${lost} rows`);
 }
 
 async function play(site: Site, minutes: number, seed: number): Promise<void> {
@@ -100,6 +108,7 @@ async function play(site: Site, minutes: number, seed: number): Promise<void> {
     if (samples.length % ROUNDS_A_BRANCH === 0) await addBranch(site);
     while (site.branches.length > BRANCHES) await deleteOldestBranch(site);
     await site.untilWhole();
+    await site.startPgbench();
     const [name, fault] = pick(Object.entries(FAULTS));
     const target = { id: pick(IDS), branch: pick(site.branches), durationS: randomInteger(random, 1, 25) };
     say(`${name} (safekeeper ${target.id}, ${target.branch.name})`);
@@ -107,7 +116,7 @@ async function play(site: Site, minutes: number, seed: number): Promise<void> {
     for (const branch of site.branches) await checkClient(site, branch);
     await site.untilWhole();
     samples.push(await readFootprint(site.kubernetes!));
-    const figures = Object.entries(samples.at(-1)!).map(([what, value]) => `${value.toFixed(0)} ${what}`);
+    const figures = Object.entries(samples.at(-1)!).map(([what, value]) => `${formatFigure(value)} ${what}`);
     say(`healed; ${figures.join(', ')}`);
   }
   site.measure('faults', samples.length);
