@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspectVsCrc } from './inspect-vs-crc.ts';
-import { missingCommands, runShell } from './processes.ts';
+import { missingCommands, runProgram, runShell } from './processes.ts';
 import { runInRounds } from './restore/rounds.ts';
 import { cpRun, pullsRun, restoreRun, snapshotsRun } from './restore/runs.ts';
 import { Site } from './restore/site.ts';
@@ -29,7 +29,7 @@ interface Bench {
  */
 async function main(): Promise<void> {
   const scale = readScale();
-  const kind = donorKind(process.argv.slice(2).filter((arg) => arg !== 'intact'));
+  const kind = donorKind(process.argv.slice(2).filter((arg) => arg !== 'intact' && arg !== 'large'));
   const missing = missingCommands(['cp', 'curl', 'sync', 'diff']);
   if (missing.length > 0) {
     console.error(`this machine lacks ${missing.join(', ')}`);
@@ -50,7 +50,9 @@ async function main(): Promise<void> {
     });
     const figures = process.argv.includes('intact')
       ? await compareIntact(bench, scaled(MANY_TIMELINES, 20))
-      : await refills();
+      : process.argv.includes('large')
+        ? await compareLarge(bench, scaled(LARGE_SEGMENTS, 2))
+        : await refills();
     const rounded = Object.entries(figures).map(([name, value]) => [name, Number(value.toPrecision(3))]);
     const setting = { donors: kind, safekeeper: kind === 'Real' ? realVersion() : undefined, node: process.version };
     console.log(JSON.stringify({ bench: 'restore', ...setting, ...Object.fromEntries(rounded) }));
@@ -80,13 +82,16 @@ async function compareSmall(bench: Bench, count: number) {
 async function compareLarge(bench: Bench, segments: number) {
   const site = await Site.lay(join(bench.root, 'large'), 1, activeWalBytes(segments));
   await using common = await commonRuns(bench, site);
-  const rounds = await runInRounds(`${segments} segments`, common.runs, common.donors);
+  const start = { run: async () => void (await runProgram(['restore', '--help'])) };
+  const rounds = await runInRounds(`${segments} segments`, { start, ...common.runs }, common.donors);
   const gib = (segments * SEGMENT_BYTES) / 2 ** 30;
   return {
     large_s: rounds.cost('restore'),
     large_pulls_s: rounds.cost('pulls'),
     large_vs_pulls: rounds.ratio('restore', 'pulls'),
     large_vs_cp: rounds.ratio('restore', 'cp'),
+    large_start_vs_cp: rounds.ratio('start', 'cp'),
+    large_cpu_floor_vs_cp: rounds.cost('restore', 'allCpuSeconds') / availableParallelism() / rounds.cost('cp'),
     large_tls_vs_plain: rounds.ratio('tls', 'restore'),
     large_cpu_vs_pulls: rounds.ratio('restore', 'pulls', 'allCpuSeconds'),
     large_donor_cpu_vs_snapshots: rounds.ratio('restore', 'snapshots', 'donorCpuSeconds'),

@@ -72,7 +72,7 @@ export class Pgbench {
   async audit(): Promise<{ readonly lost: number; readonly faults: readonly string[] }> {
     await this.stop();
     const { acknowledged, inDoubt } = this;
-    const [rows = 0, amounts = 0, balance = 0] = (await this.branch.sql(TOTALS)).split('|').map(Number);
+    const [rows = 0, amounts = 0, balance = 0] = (await this.branch.sql(TOTALS, 600)).split('|').map(Number);
     const faults = [
       ...(rows <= acknowledged + inDoubt ? [] : [`pgbench has committed ${acknowledged} times, but has ${rows} rows`]),
       ...(balance === this.balance + amounts ? [] : [`the accounts hold ${balance}, not ${this.balance + amounts}`]),
