@@ -156,6 +156,8 @@ export class OwnRecovery {
     if (problem !== undefined)
       return this.limit(waitForWitnesses(`Whether the compute lives cannot be tested: ${problem}.`));
     const decision = toOwnDecision(planned, observation, this.options);
+    // The wait is over. A copy may take longer than any wait, and must not use up the time of the next one.
+    if (decision.kind === 'Act') this.waitingSinceMs = undefined;
     return decision.kind === 'OpenWait' ? this.limit(decision) : decision;
   }
 

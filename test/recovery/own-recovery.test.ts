@@ -175,6 +175,20 @@ describe('with too few witnesses', () => {
     expect(posts(first)).toEqual([]);
   });
 
+  test('a wait after a long copy has its whole time, also if there was one before the copy', async () => {
+    const recovery = await open();
+    const busy = { status: 503, message: 'busy' };
+    second.script.refusal = busy;
+    expect(await recovery.decide(never)).toMatchObject({ kind: 'Wait' });
+    delete second.script.refusal;
+    expect(await recovery.decide(never)).toMatchObject({ kind: 'Act' });
+    await clock.advance(2 * UNKNOWN_TIMEOUT_MS);
+    second.script.refusal = busy;
+    expect(await recovery.decide(never)).toMatchObject({ kind: 'Wait' });
+    await clock.advance(UNKNOWN_TIMEOUT_MS);
+    expect(await recovery.decide(never)).toMatchObject({ kind: 'Refused', reason: 'WaitingForWitnesses' });
+  });
+
   test.each([
     ['both lost it', undefined, 'AllReplicasLost'],
     ['one lost it', { ...REPLICA }, 'QuorumLost'],
