@@ -2,13 +2,17 @@ import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
 import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
-import { readSmallFile } from '../disk/durable.ts';
+import { readSmallFile, writeFileDurably } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
-import type { Lsn } from '../domain/lsn.ts';
+import { type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { ReplicaStatus } from '../domain/observation.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
-import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
+import {
+  CONTROL_FILE_NAME,
+  decodeControlFile,
+  encodeControlFile,
+} from '../safekeeper/control-file/control-file-codec.ts';
 import { install } from '../transfer/timelines/install.ts';
 import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
@@ -21,8 +25,11 @@ import { replaceReplica, SPARE_SUFFIX, TAIL_SUFFIX } from './quarantine.ts';
 /** A replica in quarantine. */
 export interface SetAside {
   readonly status: ReplicaStatus;
-  /** Puts it in the place of the seal. False, and nothing is changed, if one of its committed records is damaged. */
-  putBack(map: TimelineMap): Promise<boolean>;
+  /**
+   * Puts it in the place of the seal. Its WAL up to `committedLsn` is marked as committed, so that no compute can truncate it. Returns
+   * false, and changes nothing, if one of its committed records is damaged.
+   */
+  putBack(map: TimelineMap, committedLsn: Lsn): Promise<boolean>;
 }
 
 /** Undefined when it cannot be read. */
@@ -79,18 +86,20 @@ export async function findSetAside(
   const replica = last === undefined ? undefined : await readReplica(files, path, undefined, signal);
   if (replica === undefined || formatTenantTimelineId(replica.controlFile) !== formatTenantTimelineId(id))
     return undefined;
-  const moveBack = async (map: TimelineMap) => {
+  const moveBack = async (map: TimelineMap, committedLsn: Lsn) => {
     const claim = map.markCreation(id, { generation: replica.controlFile.membership.generation, ignore: false });
     if (claim.kind !== 'Marked') return;
     using mark = claim.mark;
-    await install(map, mark, { ...replica, path });
+    const controlFile = { ...replica.controlFile, commitLsn: maxLsn(replica.controlFile.commitLsn, committedLsn) };
+    await writeFileDurably(files, join(path, CONTROL_FILE_NAME), encodeControlFile(controlFile));
+    await install(map, mark, { ...replica, controlFile, path });
   };
   return {
     status: ownStatus(replica),
-    async putBack(map) {
+    async putBack(map, committedLsn) {
       if (!(await isIntact(files, id, path, signal))) return false;
       await explainDiskFailures('a replica cannot be put back from quarantine', () =>
-        replaceReplica(map, id, () => moveBack(map)),
+        replaceReplica(map, id, () => moveBack(map, committedLsn)),
       );
       return true;
     },

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
+import { minLsn } from '../domain/lsn.ts';
 import { replanDelayMs, retryDelayMs, urgentDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
@@ -132,7 +133,7 @@ export class TimelineRestore implements AsyncDisposable {
     const setAside = await own.findSetAside(id, signal);
     if (setAside === undefined) return undefined;
     if (!hasMoreThanIsLeft(setAside.status, baseline, told.seed, await this.recovery.read(signal))) return undefined;
-    if (!(await setAside.putBack(map))) return undefined;
+    if (!(await setAside.putBack(map, minLsn(setAside.status.flushLsn, baseline.endLsn)))) return undefined;
     log.warn(
       { tenant: id.tenantId, timeline: id.timelineId },
       'an outdated replica has the most that is left: it is put back',

@@ -1,11 +1,12 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SEAL_FILE_NAME } from '../../src/base/seal-name.ts';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import type { Seed } from '../../src/domain/rescue/seed.ts';
 import { term } from '../../src/domain/term.ts';
-import { decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
+import { decodeControlFile, encodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import {
   directoryOf,
@@ -23,9 +24,9 @@ const [FIRST = ''] = TIMELINES;
 const ID = parseTypedTimeline(TENANT, FIRST)!;
 const FAR = lsn(0x7_0000_0028n);
 
-function toldOf(changes: Partial<Seed> = {}) {
+function toldOf(changes: Partial<Seed> = {}, baseline?: object) {
   const seed = { lsn: FAR, term: term(9n), membership: MEMBERS, pgVersion: 17, gone: [], ...changes };
-  const positions = () => ({ baseline: undefined, replicas: new Map() });
+  const positions = () => ({ baseline, replicas: new Map() });
   const timeline = { id: ID, hasGeneration: true, isDeleted: false, acceptedLoss: 'x', positions, seed };
   const told = { timelines: new Map([[`${TENANT}/${FIRST}`, timeline]]), expectsTimelines: false };
   return {
@@ -73,4 +74,22 @@ test('nor while a member that was not given up does not respond', async () => {
   const { outcomes } = await run(data.path, [first, { url: REFUSING_URL }], toldOf());
   expect(outcomes.get(FIRST)?.kind).toBe('Refused');
   expect(filesOf(data.path, FIRST).has('safekeeper.control')).toBe(false);
+});
+
+test('a sealed replica with more than the seed is put back, and its WAL is marked as committed', async () => {
+  using data = temporaryData();
+  await using first = await startPeer(1, []);
+  await using second = await startPeer(2, []);
+  await place(data.path, FIRST);
+  const [file, directory] = [controlFileIn(data.path), directoryOf(data.path, FIRST)];
+  const startLsn = file.timelineStartLsn;
+  writeFileSync(join(directory, 'safekeeper.control'), encodeControlFile({ ...file, commitLsn: startLsn }));
+  mkdirSync(join(data.path, 'quarantine'));
+  renameSync(directory, join(data.path, 'quarantine', `${TENANT}_${FIRST}_1`));
+  mkdirSync(directory);
+  writeFileSync(join(directory, SEAL_FILE_NAME), '');
+  const baseline = { startLsn, commitLsn: FAR, endLsn: FAR, term: file.term, terms: file.termHistory, generation: 0 };
+  const { outcomes } = await run(data.path, [first, second], toldOf({ lsn: startLsn }, baseline));
+  expect(outcomes.get(FIRST)).toMatchObject({ kind: 'Restored', flushLsn: controlFileIn(data.path).commitLsn });
+  expect(controlFileIn(data.path).commitLsn).toBeGreaterThan(startLsn);
 });

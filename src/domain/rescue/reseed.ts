@@ -1,12 +1,12 @@
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { hasWal, relate, soundEnd } from '../history/history.ts';
 import type { PageserverPosition } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
-import { hasFed } from '../history/ingested.ts';
+import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import type { RescueInput } from './rescue-plan.ts';
@@ -280,10 +280,29 @@ function followNewWal(scene: Scene): RescueStep | undefined {
     !input.replicas.some(({ id, state }) => id === each.id && state === 'Damaged');
   const better = replicas.filter((each) => isBetter(each) || feedsFirst(each));
   const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
-  if (best === undefined) return undefined;
+  if (best === undefined) return feedAfterElection(scene, fedLsn);
   return better.every(canFeed)
     ? enter(input, rescue, { phase: 'Feeding', isReplayed, source: best.id, keepLsn: soundEnd(input.baseline, best) })
     : abandon(input, rescue);
+}
+
+/**
+ * A replica that `restore` has put back forms a majority with the first seed, so a waiting compute can be elected before the operator
+ * has read it. That compute commits nothing, and the WAL before its term is still the timeline's.
+ */
+function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
+  const { baseline, managed } = input;
+  if (rescue.phase !== 'Seeding' || baseline === undefined || baseline.replacedBytes !== undefined) return undefined;
+  const [source] = replicas.flatMap(({ id, status }) => {
+    const keepLsn = soundEnd(baseline, status);
+    const elected = status.termHistory?.at(-1);
+    const isElectedAtEnd = elected?.lsn === keepLsn && elected.term > baseline.term && status.commitLsn <= keepLsn;
+    const isUsable = managed.includes(id) && reachesPageserver(status, position) && !differsFromPageserver(status);
+    return isElectedAtEnd && isUsable && keepLsn > fedLsn ? { source: id, keepLsn } : [];
+  });
+  return source === undefined
+    ? undefined
+    : enter(input, rescue, { phase: 'Feeding', isReplayed: rescue.isReplayed, ...source });
 }
 
 function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {

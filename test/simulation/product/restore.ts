@@ -277,8 +277,9 @@ export class Restore {
       findSetAside: async (id) => {
         const [timeline, replica] = [timelineOf(id), setAsideOf(disk, timelineOf(id))];
         if (replica === undefined || replica.isCorrupt) return undefined;
-        const putBack = async () => {
+        const putBack = async (_map: unknown, committedLsn: bigint) => {
           if (replica.damage !== undefined) return false;
+          replica.commit = Math.max(replica.commit, Math.round(positionAt(Number(committedLsn))));
           await change(() => (takeOut(timeline, replica), safekeeper.install(timeline, replica)));
           return true;
         };
