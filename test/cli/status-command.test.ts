@@ -71,7 +71,7 @@ async function runInShell(line: string, environment: Record<string, string> = {}
   const seen = { stdout: '', stderr: '', code: 0 };
   const left = [...replies];
   if (left.length === 0) child.stdin.end();
-  child.stdout.on('data', (chunk) => {
+  child.stdout.setEncoding('utf8').on('data', (chunk) => {
     seen.stdout += String(chunk);
     const [shown, typed] = left[0] ?? [];
     if (shown === undefined || !seen.stdout.includes(shown)) return;
