@@ -409,13 +409,16 @@ test.each(['Corrupt', 'Damaged'] as const)(
   },
 );
 
-test('hollow replicas of two idle timelines on two safekeepers are both repaired', async () => {
-  await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
+test('hollow replicas of two idle timelines on two safekeepers are repaired by restarting all pods', async () => {
+  await scenario({ ...PROTECTED, busy: 0 }, async (world, referee, person) => {
     world.resources.edit({ recovery: { maxLost: '100%' } });
     spoil(world, 1, 0, 'Hollow');
     spoil(world, 2, 1, 'Hollow');
     referee.noteDisturbance();
-    expect(await world.within(240, () => isAllWell(world)), world.resources.describe()).toBe(true);
+    await world.pass(60);
+    expect(world.resources.describe(world.neon.timelines[0]!)).toContain('repair --all');
+    expect(await person.attend(() => referee.findings.failures.size > 0), world.resources.describe()).toBe(true);
+    expect(isAllWell(world)).toBe(true);
   });
 });
 
@@ -434,7 +437,7 @@ test.each([
     referee.noteDisturbance();
     await world.pass(120);
     for (const timeline of world.neon.timelines)
-      expect(world.resources.describe(timeline)).toMatch(/Needs you.*wait for each other\. Start a compute/);
+      expect(world.resources.describe(timeline)).toMatch(/Needs you.*Restart all pods together/);
     expect(kept).toEqual([]);
 
     // The first votes decide an election, and that of the only complete replica may come late.

@@ -196,8 +196,13 @@ test('the seed of a rescue is not planted again after the next loss', () =>
     it.strike(ALL);
     await it.untilPlanned();
     it.decide();
-    for (let tries = 0; tries < 2_400 && phaseOf(it) !== 'Resuming'; tries++) await world.pass(0.1);
-    world.operator.kill();
+    const dieInResuming = () => {
+      if (phaseOf(it) !== 'Resuming') return;
+      world.kubernetes.observers.delete(dieInResuming);
+      world.operator.kill();
+    };
+    world.kubernetes.observers.add(dieInResuming);
+    await world.within(240, () => phaseOf(it) === 'Resuming');
     expect(hasSeedInRoster()).toBe(true);
     await it.restartComputes(30);
     await it.stopComputes();
