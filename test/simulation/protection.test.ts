@@ -416,7 +416,7 @@ test('hollow replicas of two idle timelines on two safekeepers are repaired by r
     spoil(world, 2, 1, 'Hollow');
     referee.noteDisturbance();
     await world.pass(60);
-    expect(world.resources.describe(world.neon.timelines[0]!)).toContain('repair --all');
+    expect(world.resources.describe(world.neon.timelines[0])).toContain('repair --all');
     expect(await person.attend(() => referee.findings.failures.size > 0), world.resources.describe()).toBe(true);
     expect(isAllWell(world)).toBe(true);
   });
