@@ -52,10 +52,10 @@ describe('while commits wait', () => {
     expect(kindOf(LAGGING, 'Never')).toBe('Wait');
   });
 
-  test('a large copy does not wait for the survivor to catch up', () => {
+  test('the plan leaves the wait for a lagging witness to the fence', () => {
     const ahead = (commitLsn: number) => streaming({ flushLsn: 2 ** 30, commitLsn, snapshotSizeBytes: 2 ** 30 });
     expect(planRecovery(planInput({ ...LEVEL, 1: ahead(2 ** 30) })).plan.kind).toBe('Pull');
-    expect(planRecovery(planInput({ ...LEVEL, 1: ahead(900) })).plan).toMatchObject({ reason: 'WaitingForCompute' });
+    expect(planRecovery(planInput({ ...LEVEL, 1: ahead(900) })).plan.kind).toBe('Pull');
   });
 
   test('the grace period and an election are still waited for', () => {
