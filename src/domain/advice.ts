@@ -7,11 +7,14 @@ import type { TenantTimelineId } from './ids.ts';
 export interface Advice {
   /** One or more sentences, without the last full stop. */
   readonly text: string;
-  /** The command for the last sentence. */
+  /** The command that carries out the last sentence of `text`. */
   readonly action?: Action | undefined;
-  /** Set if the command stands inside that sentence. It is the text after the command, and may be empty. */
+  /**
+   * Set if the command stands inside the last sentence of `text`. It is the part of that sentence after the command,
+   * and may be empty.
+   */
   readonly rest?: string | undefined;
-  /** Whole sentences that follow: other ways, or how to avoid a next time. */
+  /** Whole sentences that follow the advice: alternatives, or how to keep the problem from recurring. */
   readonly note?: string | undefined;
 }
 
@@ -24,19 +27,22 @@ export interface Alarm {
   readonly advice: Steps;
 }
 
-/** A command, without the names that its {@link Address} has. */
+/** A command that advice can name. Its namespace, cluster and object are filled in later, from an {@link Address}. */
 export type Action = Verb | KubectlAction | OtherAction;
 
 type Verb =
   /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
-  /** Advise it only where `planRestartOfAll` allows it. */
+  /** Advise `RepairAll` only where `planRestartOfAll` allows it. */
   | { readonly kind: 'RepairAll' }
   | { readonly kind: 'RepairReplica'; readonly safekeeper: string; readonly timeline: string }
-  /** A new disk, although the old one may have the last copy of commits. */
+  /** Gives the safekeeper a new disk, although the old one may have the last copy of commits. */
   | { readonly kind: 'GiveUpDisk'; readonly safekeeper: number }
   | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
-  /** Advise `Rescue` only for a plan that can be decided as it is. `ShowRescue` says what the plans need. */
+  /**
+   * Advise `Rescue` only if a person can accept the rescue's plan without further options. `ShowRescue` only prints the
+   * plans, and what each of them needs.
+   */
   | { readonly kind: 'Rescue' | 'ShowRescue' }
   | { readonly kind: 'RescueWithout'; readonly gone: readonly number[]; readonly deletesOutdated: boolean }
   | { readonly kind: 'Resume'; readonly of: 'Cluster' | 'Timeline' }
@@ -58,7 +64,7 @@ type KubectlAction =
 
 type OtherAction =
   | { readonly kind: 'Protect' | 'ApplyInput' | 'ListOperators' | 'InspectRemoteStorage' }
-  /** `program` runs safekeeper-operator in the reader's shell. */
+  /** Installs the CRDs. `program` is the command that runs safekeeper-operator in the reader's shell. */
   | { readonly kind: 'InstallKinds'; readonly program: string }
   | { readonly kind: 'Uncordon' | 'TaintOutOfService'; readonly nodes: readonly string[] }
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
@@ -66,13 +72,15 @@ type OtherAction =
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
   | { readonly kind: 'PatchWorkload'; readonly type: string; readonly name: string; readonly patch: readonly object[] }
-  /** In the data directory of a stopped safekeeper. */
+  /** Commands that work on the data directory of a stopped safekeeper. */
   | { readonly kind: 'Quarantine' | 'RestoreMissing' }
   /** Each step runs only if the one before has succeeded. */
   | { readonly kind: 'Sequence'; readonly steps: readonly Action[] }
   | { readonly kind: 'Get'; readonly url: string }
   | { readonly kind: 'Send'; readonly method: string; readonly url: string; readonly body: object }
-  /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
+  /**
+   * An HTTP request to Neon's API. `rest` is the path after that of the timeline. The advice's text names the server.
+   */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
 /** A call of a program, without the program's name and the connection flags, which the {@link Reader} adds. */
@@ -84,13 +92,13 @@ export interface Invocation {
 
 /** How the reader of a command reaches the API server. */
 export interface Reader {
-  /** By default `kubectl safekeepers`. */
+  /** The name under which the reader runs our commands; `kubectl safekeepers` by default. */
   readonly program?: string | undefined;
-  /** ` --context prod` */
+  /** The flags that select the reader's cluster, with a leading space, such as ` --context prod`. */
   readonly connectionArguments?: string | undefined;
 }
 
-/** What a command is about. */
+/** The namespace and the objects that a command applies to. */
 export interface Address extends Reader {
   /** Undefined for the namespace of the reader's context. */
   readonly namespace: string | undefined;
@@ -101,13 +109,15 @@ export interface Address extends Reader {
   readonly timeline?: Readonly<Record<keyof TenantTimelineId, string>> | undefined;
 }
 
-/** For programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
+/**
+ * The address without a namespace, for programs that know nothing of Kubernetes: the library, `restore` and `inspect`.
+ */
 export const ANYWHERE: Address = { namespace: undefined };
 
 export const DELETE_REPLICA: Action = { kind: 'Request', method: 'DELETE', rest: '?only_local=true' };
 export const MAKE_OBJECTS: Action = { kind: 'SetCluster', spec: { inventory: { timelines: 'UnderReplicated' } } };
 
-/** For messages: "Uncordon the node: `kubectl uncordon node-3`." */
+/** Advice as text for a message, such as "Uncordon the node: `kubectl uncordon node-3`." */
 export function describeAdvice(steps: Steps, address: Address): string {
   return partsOf(steps, address)
     .map((part) => describePart(part, address))
@@ -142,13 +152,13 @@ export function describePart({ text, pipeline }: Part, reader: Reader): string {
   return pipeline === undefined ? text : `${text}\`${pipe(pipeline, reader)}\``;
 }
 
-/** One line for a shell. */
+/** The action as one line for a shell. */
 export function commandOf(action: Action, address: Address): string {
   const command = compose(action, address);
   return typeof command === 'string' ? command : pipe([command].flat(), address);
 }
 
-/** Undefined for anything but a single call of kubectl. */
+/** The action as an {@link Invocation}. Undefined unless the action is a single call of kubectl. */
 export function invocationOf(action: Action, address: Address): Invocation | undefined {
   const command = compose(action, address);
   return typeof command === 'string' || Array.isArray(command) ? undefined : command;
@@ -293,7 +303,10 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
   }
 }
 
-/** Commands that a sentence only names: only the reader knows their other arguments, or the sentence is about many timelines. */
+/**
+ * Short forms of commands, which messages mention without a line to paste. Either only the reader knows the other
+ * arguments, or the message is about many timelines.
+ */
 export const MENTIONS = {
   restoreMissing: 'restore --missing',
   restoreRepair: 'restore --repair',

@@ -42,14 +42,14 @@ export function idDigits(typed: string): string {
   return TYPED_ID.test(typed) ? typed.replaceAll(/[^0-9a-f]/gi, '') : typed;
 }
 
-/** Returns undefined unless both match {@link TYPED_ID_PATTERN}. */
+/** Returns undefined unless the tenant and the timeline both match {@link TYPED_ID_PATTERN}. */
 export function parseTypedTimeline(tenant: unknown, timeline: unknown): TenantTimelineId | undefined {
   if (typeof tenant !== 'string' || typeof timeline !== 'string') return undefined;
   const [tenantId, timelineId] = [parseTenantId(idDigits(tenant)), parseTimelineId(idDigits(timeline))];
   return tenantId === undefined || timelineId === undefined ? undefined : { tenantId, timelineId };
 }
 
-/** Whether it is an id in lower case, the form of directory names. */
+/** Whether the text is an id in lower case, as in directory names. */
 export function isCanonicalId(text: string): boolean {
   if (text.length !== 32) return false;
   // A loop, because a regular expression takes three times as long, and each scan checks all ids.
@@ -76,7 +76,7 @@ export function formatTenantTimelineId({ tenantId, timelineId }: TenantTimelineI
   return `${tenantId}/${timelineId}`;
 }
 
-/** In ascending order, each once. */
+/** The ids in ascending order, without duplicates. */
 export function sortedIds(ids: Iterable<SafekeeperId>): SafekeeperId[] {
   const list = [...ids];
   const isSorted = list.every((id, at) => at === 0 || (list[at - 1] ?? id) < id);

@@ -10,7 +10,7 @@ export interface LogPosition {
   readonly commitLsn: Lsn;
 }
 
-/** The end of a log, without votes. */
+/** Where a replica's WAL ends: the term of its last WAL record, and its flush LSN. */
 export type LogEnd = Pick<LogPosition, 'lastLogTerm' | 'flushLsn'>;
 
 /** Raft's order of logs: first by the last term, then by length. */

@@ -39,5 +39,5 @@ export function minLsn(a: Lsn, b: Lsn): Lsn {
   return a <= b ? a : b;
 }
 
-/** Neon's pageservers support no other size. */
+/** The size of a WAL segment. Neon's pageservers support no other. */
 export const SEGMENT_BYTES = 16 * 1024 * 1024;

@@ -53,7 +53,7 @@ export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;
 }
 
-/** Whether they are a majority of every member set. */
+/** Whether `ids` contains a majority of every set of members. */
 export function areMajority(ids: readonly SafekeeperId[], sets: readonly (readonly SafekeeperId[])[]): boolean {
   return sets.every((set) => set.filter((id) => ids.includes(id)).length >= quorumSize(set.length));
 }

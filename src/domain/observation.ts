@@ -15,13 +15,13 @@ export interface ReplicaStatus extends LogPosition {
   readonly compute: 'None' | 'Connected' | 'Streaming';
   /** Number of connected computes. */
   readonly computes: number;
-  /** Safekeepers that it knows to have this timeline, itself included. Empty without a broker. */
+  /** The safekeepers that this one knows to have the timeline, including itself. Empty without a storage broker. */
   readonly peers?: readonly SafekeeperId[];
   /** Where computes reach these safekeepers, as `host:port`. */
   readonly pgAddresses?: ReadonlyMap<SafekeeperId, string>;
-  /** In bytes. */
+  /** The size of a WAL segment in bytes. */
   readonly walSegmentSize: number;
-  /** Start of the WAL in a snapshot taken now; 0 when it would have none. */
+  /** The LSN at which the WAL of a snapshot taken now would begin; 0 if the snapshot would have no WAL. */
   readonly horizonLsn: Lsn;
   /** Start of the timeline's WAL. */
   readonly timelineStartLsn: Lsn;
@@ -29,44 +29,56 @@ export interface ReplicaStatus extends LogPosition {
   readonly backupLsn?: Lsn;
   /** Size of a snapshot taken now, in bytes. */
   readonly snapshotSizeBytes: number;
-  /** With the terms that begin behind its end. */
+  /** The replica's term history. It may include terms that begin after the end of the replica's WAL. */
   readonly termHistory?: TermHistory;
-  /** Whether a Postgres has ever greeted it. A sync of the safekeepers before a start does not count. */
+  /**
+   * Whether a Postgres server has ever connected to this replica. `postgres --sync-safekeepers`, which runs before a
+   * compute starts, does not count.
+   */
   readonly hasMetCompute?: boolean;
-  /** Whether a pageserver, or anybody else, streams WAL from it. */
+  /** Whether a pageserver, or any other client, streams WAL from this replica. */
   readonly isRead?: boolean;
-  /** A rescue has lent it a generation, which `membership` does not show. */
+  /** Set if a rescue has given the replica a temporary membership configuration. `membership` leaves that one out. */
   readonly hasBorrowedGeneration?: true;
-  /** Those that the operator has read together with this status. */
+  /** The digests of the replica's WAL that the operator has read together with this status. */
   readonly fingerprints?: readonly Fingerprint[];
-  /** Compared only while the timeline's history is in doubt. */
+  /** Whether the pageserver has this replica's last commit. Set only while the timeline's history is in doubt. */
   readonly sharedCommit?: SharedCommit;
 }
 
 /**
- * A response about one timeline. Only a well-formed "not found" is a loss; anything that is not understood counts as no
- * response.
+ * A safekeeper's response about one timeline. Only a well-formed "not found" counts as a loss. Any response that is not
+ * understood counts as no response.
  */
 export type Answer =
   | { readonly kind: 'Status'; readonly status: ReplicaStatus }
   | {
       readonly kind: 'NotFound';
-      /** `restore` has sealed it. `Managed`: the operator can restart the safekeeper to have it replaced. */
+      /**
+       * Set if `restore` has sealed the timeline. `Managed` means that the operator can restart the safekeeper to have
+       * the seal replaced by a copy.
+       */
       readonly seal?: 'Managed' | 'Unmanaged';
-      /** The safekeeper does not run yet, and its `restore` says so. */
+      /** Set if the response came from `restore`, because the safekeeper has not started yet. */
       readonly isRestoring?: true;
-      /** It had the replica, and its container has started again by itself, so no `restore` has looked at the disk. */
+      /**
+       * Set if the safekeeper had the replica, and only its container has restarted since. Init containers do not run
+       * then, so `restore` has not checked the disk.
+       */
       readonly hasSkippedRestore?: true;
-      /** It says "deleted", because a rescue has excluded it. */
+      /** Set if the safekeeper really responded "deleted", because a rescue has excluded it from the timeline. */
       readonly isExcluded?: true;
     }
-  /** Not found over HTTP, but the disk has a directory that could not be loaded: a pull was refused because of it. */
+  /**
+   * The safekeeper responds "not found", but its disk has a directory of the timeline that it could not load. The
+   * operator knows that because the directory has made a pull fail.
+   */
   | { readonly kind: 'NotLoaded' }
   | { readonly kind: 'Deleted' }
   | { readonly kind: 'Unreachable'; readonly problem: string; readonly isRestoring?: true }
   /**
-   * `isBeingCreated`: the safekeeper installs a copy, or has lost the request for it in the middle. Only a restart ends the
-   * latter.
+   * `isBeingCreated` means that the safekeeper is installing a copy, or that the request for the copy was cut off
+   * halfway. In the second case the state lasts until the safekeeper restarts.
    */
   | { readonly kind: 'Unknown'; readonly problem: string; readonly isBeingCreated?: true; readonly isRestoring?: true };
 
@@ -75,28 +87,31 @@ export function hasAnswered(answer: Answer): answer is Exclude<Answer, { readonl
   return answer.kind !== 'Unreachable' && answer.kind !== 'Unknown';
 }
 
-/** One read of a replica. The safekeeper decided its response between these monotonic times in ms. */
+/** One read of a replica. The request ran from `startedMs` to `finishedMs`, both monotonic times. */
 export interface Reading {
   readonly id: SafekeeperId;
   readonly startedMs: number;
   readonly finishedMs: number;
   readonly answer: Answer;
-  /** Its first status in this round, if it was read again. Only that one may be held against its peers. */
+  /**
+   * Set if the replica was read twice in this round: the status from the first read. Use this one to judge whether a
+   * peer lags, because the second read is newer than the peers' reads.
+   */
   readonly firstStatus?: ReplicaStatus | undefined;
 }
 
 /** One round of reads, at most one for each safekeeper. */
 export type Observation = ReadonlyMap<SafekeeperId, Reading>;
 
-/** State of a replica in our own status since its last loss. */
+/** What the operator has stored about a replica since that replica was last lost. */
 export interface RecordedReplica {
   readonly generation: Generation;
   readonly term: Term;
   readonly lastLogTerm: Term;
   readonly flushLsn: Lsn;
-  /** End of the WAL that it knew to be committed. */
+  /** The end of the WAL that the replica knew to be committed. */
   readonly commitLsn?: Lsn | undefined;
-  /** Whether it was hollow at that time. */
+  /** Whether the replica was hollow when this was stored. */
   readonly isHollow?: boolean;
 }
 
@@ -107,8 +122,8 @@ export interface RecordedReplica {
 export type DiskEvidence =
   | { readonly kind: 'Complete' }
   /**
-   * `segments` is empty when they are no longer known. With `isOffloaded` they should be in remote storage, from where
-   * the safekeeper cannot read them.
+   * WAL files are missing or bad. `segments` names them, and is empty if their names are no longer known. With
+   * `isOffloaded`, the files should be in remote storage, but the safekeeper cannot read them there.
    */
   | {
       readonly kind: 'Missing';
@@ -116,10 +131,12 @@ export type DiskEvidence =
       readonly isOffloaded?: true;
       /** The files are there, but have wrong bytes. */
       readonly differs?: true;
-      /** Remote storage has these segments, perhaps from this member. */
+      /**
+       * Set if remote storage has these segments. This member may have uploaded them, so they may be damaged there too.
+       */
       readonly isUploaded?: boolean;
     }
-  /** The safekeeper has no such API, or the timeline is offloaded or uninitialized. */
+  /** The files cannot be checked: the safekeeper has no API for that, or the timeline is offloaded or uninitialized. */
   | { readonly kind: 'NotApplicable' };
 
 /** Space on a recipient's file system in bytes ("Free space first" in docs/internals/recovery.md). */
@@ -145,18 +162,18 @@ export interface Placement {
 }
 
 /**
- * What the storage controller says of a timeline on a safekeeper, read after the loss was seen ("No resurrection" in
- * docs/internals/recovery.md). `Deleted`: its tenant does not have it any more.
+ * What the storage controller says about whether a timeline belongs on a safekeeper. It is asked after the loss was
+ * seen ("No resurrection" in docs/internals/recovery.md). `Deleted` means that the tenant no longer has the timeline.
  */
 export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | Placement;
 
-/** Facts that statuses do not show. Absent entries were not requested yet. */
+/** Facts that the replicas' statuses do not show. A missing entry means that the fact was not requested yet. */
 export interface Evidence {
   readonly disks: ReadonlyMap<SafekeeperId, DiskEvidence>;
   readonly spaces: ReadonlyMap<SafekeeperId, SpaceEvidence>;
-  /** `NotOffered` when a safekeeper responds without its start time. */
+  /** When each safekeeper's process started; `NotOffered` if the safekeeper does not report that. */
   readonly processes: ReadonlyMap<SafekeeperId, ProcessStart | 'NotOffered'>;
-  /** Absent safekeepers were not asked about yet. */
+  /** The storage controller's answer for each safekeeper. A missing entry means that it was not asked yet. */
   readonly ownership: ReadonlyMap<SafekeeperId, OwnershipEvidence> | 'NotConfigured';
 }
 

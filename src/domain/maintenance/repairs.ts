@@ -12,12 +12,15 @@ export interface AcceptedRepair {
   readonly seed: Seed | undefined;
 }
 
-/** The most seeds that one restart creates. Each takes up to 500 bytes of the pod's annotation. */
+/**
+ * The most seeds (new replicas without WAL, for a rescue) that one restart creates. Each takes up to 500 bytes of the
+ * pod's annotation.
+ */
 const SEEDS_MAX = 250;
 
 /**
- * For each safekeeper that may be restarted now, the timelines that need this restart. With `isByPerson`, settings that
- * forbid restarts by the operator are ignored.
+ * For each safekeeper that may be restarted now, the timelines that need this restart. `isByPerson` means that a person
+ * does the restart, so settings that forbid restarts by the operator are ignored.
  */
 export function findRepairs(
   records: readonly JudgedTimeline[],
@@ -26,7 +29,7 @@ export function findRepairs(
   isBraked = false,
   isByPerson = false,
 ): Map<number, { timelines: string[]; cause: Reason | undefined }> {
-  // A rescue's restart waits while another rescue is about to need one too, because one restart can serve them all.
+  // Delay a rescue's restart while another rescue is about to need one too, because one restart can serve them all.
   const isGathering = records.some(({ verdict }) => verdict?.rescue === 'Preparing');
   const allowed = records.filter(({ verdict }) => {
     if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
@@ -38,7 +41,8 @@ export function findRepairs(
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
   const bringsQuorum = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
-  // The restart of a crashing safekeeper may repair any of its timelines, so all of them must allow it.
+  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart, because `restore` may then
+  // replace any of its replicas.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
   const wanted = new Set([
@@ -78,8 +82,8 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether `id` is the only member that is not sound. The timeline may need it even so, for example if it has only two
- * members. Waiting would not help then, so the repair may go ahead.
+ * Whether `id` is the only member that commits cannot count on (see `soundMembers`). The timeline may need it even so,
+ * for example if it has only two members. Waiting would not help then, so the repair may go ahead.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -91,16 +95,17 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's own rescue can go on only by this restart. That is so if the rescue has given up the member
- * that could keep commits going meanwhile. It is also so if the restart creates a seed, which never replaces later WAL.
+ * Whether the timeline's rescue cannot go on unless `id` is restarted. There are two such cases. The rescue has given
+ * up another member, which could otherwise keep commits going during the restart. Or the restart creates a seed (a new
+ * replica without WAL), which never replaces later WAL.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
 /**
- * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. While that safekeeper is away, only
- * replicas that lack commits are left to elect a leader.
+ * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. Such a safekeeper must not stop,
+ * because only replicas that lack commits would be left to elect a leader.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
@@ -109,8 +114,8 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether `rescue` offers a plan for the timeline, and its bad replicas could elect a leader without the survivor.
- * Rescues of other timelines must then wait for the decision before they restart the survivor.
+ * Whether the timeline waits for a person to decide on a rescue, and its bad replicas could elect a leader while
+ * `survivor` is down. Rescues of other timelines must then not restart that safekeeper before the decision.
  */
 function awaitsDecision(
   { verdict }: JudgedTimeline,
@@ -176,8 +181,8 @@ export function isRepairBlocked(
 }
 
 /**
- * Whether the repair replaces a seal. Under the storm brake, a verdict has the reason `ReplicaSealed` only if a compute
- * is waiting on the last replica.
+ * Whether the repair would replace a sealed replica. While the storm brake is on, a timeline reports `ReplicaSealed`
+ * only if a compute is waiting on its last replica.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;

@@ -14,10 +14,12 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
- * Whether the timeline is known to lose nothing while all of `group` are away: it is sealed on each of them, and its
- * other members are too few to commit. Seals are required for a second reason too. A running `restore` tells its peers
- * that it lacks a sealed timeline, but says nothing about a timeline of which it has a replica. And no peer creates a
- * seed without an answer.
+ * Whether the timeline is known to lose nothing while all safekeepers of `group` are down: it is sealed on each of
+ * them, and its other members are too few to commit.
+ *
+ * Other bad replicas would not do in place of seals. Each `restore` creates its seed only when its peers have answered.
+ * A peer that is itself still in `restore` answers "not found" for a sealed timeline, but gives no answer for a
+ * timeline of which it has a replica.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

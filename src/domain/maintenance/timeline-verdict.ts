@@ -12,8 +12,8 @@ export interface TimelineVerdict {
   /** The members: one set, or two in a joint configuration. Empty while the members are not known. */
   readonly sets: readonly Ids[];
   /**
-   * The number of members. If the members are unknown, this counts every safekeeper that may be one, rounded up to an
-   * odd number of at least three.
+   * The number of members. If the members are unknown, this is the number of safekeepers that may be members, rounded
+   * up to an odd number of at least three.
    */
   readonly memberCount: number;
   /** `witnesses`: reachable members with an intact replica. `serving`: members that may be serving a compute. */
@@ -51,22 +51,28 @@ export interface TimelineVerdict {
   /** The id of the proposal by which a person has accepted that the repair may lose commits. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of the person's decision that is being carried out, even while the member concerned is unreachable. A roster
-   * must not name any other decision.
+   * The id of the person's decision that is being carried out. It stays set while the member concerned is unreachable.
+   * The roster, which instructs `restore`, must not name any other decision.
    */
   readonly decisionInForce?: string | undefined;
-  /** The seed that the repair creates in place of the replica. Undefined if the repair copies a replica instead. */
+  /**
+   * The seed (a new replica without WAL) that the restart creates for a rescue. Undefined if the restart copies a
+   * replica from a peer.
+   */
   readonly seed?: Seed | undefined;
-  /** The members that still lack `seed`, if they may get it in any order. */
+  /** The members that have not got `seed` yet. Set only if they may get it in any order. */
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
-  /** For a branch: the id of the ancestor's rescue that gave up its branch point. */
+  /**
+   * Set if the timeline is a branch, and a rescue of its ancestor has given up the WAL at the branch point. It is that
+   * rescue's id.
+   */
   readonly lostWith?: string | undefined;
-  /** Set during a rescue. `Preparing`: it will soon need a restart. */
+  /** Set during a rescue. `Preparing` means that the rescue will soon need a pod's restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Set while the command `rescue` could begin a rescue. */
   readonly isRescuable?: boolean | undefined;
-  /** The member whose WAL that rescue would keep, or else the most advanced one. It may be hollow. */
+  /** The member whose WAL a rescue would keep, or else the most advanced member. Its replica may be hollow. */
   readonly survivor?: number | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
@@ -103,7 +109,7 @@ export function hasNoneToSpare(verdict: TimelineVerdict, isUp: (id: SafekeeperId
 
 /**
  * Whether the timeline needs the safekeeper now, or might need it. `isUp` says that a safekeeper responded to the last
- * scan, and is not about to stop. `status.maintenance` and the repairs ask only this function.
+ * scan, and is not about to stop. Both `status.maintenance` and the planning of repairs decide by this function.
  */
 export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
   const { verdict } = record;

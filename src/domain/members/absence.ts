@@ -29,9 +29,10 @@ export interface Grace {
 }
 
 /**
- * Returns a milder outcome than a lost quorum if the timeline was never seen on the safekeepers that lack it: the id
- * may be wrong, or the timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller or
- * a pageserver lists the timeline. `wasListed`: a safekeeper once did.
+ * Recognizes a timeline that only seems to have lost its quorum, because it was never seen on the safekeepers that lack
+ * it: its id may be wrong, or it is just being created. Returns the outcome to report instead, or undefined for a real
+ * loss. `isNamed` says that the storage controller or a pageserver lists the timeline, and `wasListed` that a
+ * safekeeper once did.
  */
 export function judgeNeverComplete(
   { reason }: Blocked,
@@ -58,8 +59,9 @@ export function judgeNeverComplete(
 }
 
 /**
- * Whether a deleted timeline is still disappearing, which needs no warning: branches come and go all the time. `sinceMs`
- * is when the deletion was first seen; `isWarned`, whether a leftover has been reported.
+ * Whether a deleted timeline is still being removed from the safekeepers. That needs no warning, because branches come
+ * and go all the time. `sinceMs` is when the deletion was first seen, and `isWarned` says whether a leftover replica
+ * has already been reported.
  */
 export function isDisappearing(
   replicas: readonly Replica[],
@@ -75,18 +77,18 @@ export function isDisappearing(
 export interface Whereabouts {
   /** Whether the storage controller lists the timeline. */
   readonly isNamed: boolean;
-  /** All safekeepers are known and have listed their timelines, and no list has this one. */
+  /** Whether all safekeepers are known and have listed their timelines, and none lists this one. */
   readonly isListedNowhere: boolean;
   readonly hasObject: boolean;
-  /** All of the cluster's current safekeepers, and those of them that should respond. */
+  /** `safekeepers` has all current safekeepers of the cluster, and `expected` those that should respond. */
   readonly safekeepers: readonly SafekeeperId[];
   readonly expected: readonly SafekeeperId[];
 }
 
 /**
- * Whether the operator may forget the timeline. No safekeeper may have it. In addition it must have been deleted, or
- * else have no object and never have been on one of the current safekeepers. A timeline that is missing for any other
- * reason raises an alarm.
+ * Whether the operator may forget the timeline. That requires that no safekeeper has it. In addition, either it was
+ * deleted, or it has no SafekeeperTimeline and was never on any of the current safekeepers. A timeline that is missing
+ * for any other reason raises an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
   const mayHaveIt = ({ id, state, status }: Replica) =>
@@ -103,8 +105,8 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline. The controller does not list timelines that it does not manage, so its
-   * lists alone never prove that a last replica is deleted.
+   * A safekeeper that still has the timeline. It is needed because the storage controller lists only the timelines that
+   * it manages: a timeline that is missing from its lists is not necessarily deleted.
    */
   readonly holder: SafekeeperId | undefined;
   /** Responses from before this time do not count. */
@@ -112,9 +114,9 @@ export interface DeletionQuery {
 }
 
 /**
- * The request to send to the storage controller before a loss raises an alarm, or undefined if none is needed.
- * Safekeepers forget deletions, but the controller does not. Without generations the controller does not even tell the
- * safekeepers of a deletion.
+ * The request to send to the storage controller before a loss raises an alarm, or undefined if none is needed. The
+ * request finds out whether the timeline was deleted: safekeepers forget deletions, but the controller does not.
+ * Without generations the controller does not even tell the safekeepers of a deletion.
  */
 export function deletionQuery(
   reads: Observation,

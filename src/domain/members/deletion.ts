@@ -37,8 +37,8 @@ export function planDeletion(
   const deleters = deletersOf(deletedOn, members, replicas);
   if (deleters.length === 0) return undefined;
   const left = replicas.flatMap(({ id, status }) => (status === undefined ? [] : [id]));
-  // If the members are unknown, a majority must say "deleted". A minority may be safekeepers that the timeline has
-  // left.
+  // If the members are unknown, a majority must say "deleted". If only a minority does, those may just be safekeepers
+  // from which the timeline has moved away.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
@@ -66,8 +66,8 @@ export function withTombstones(
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
-  // The tombstone can be from an exclusion only if no other member has one. At the first read of a timeline this cannot
-  // be judged, because its earlier members are unknown.
+  // A member's response "deleted" can stem from an earlier exclusion only if no other member responds the same. At the
+  // first read of a timeline this cannot be judged, because its earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isMember(newest, id)).length === 1;

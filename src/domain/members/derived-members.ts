@@ -24,9 +24,9 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
 }
 
 /**
- * Checks `spec.members`. A timeline has an odd number of members, so a list of even length lacks one. People easily
- * name only the safekeepers that still have the timeline. The timeline would then count as complete, and a copy would
- * be made with too few witnesses.
+ * Checks `spec.members`. A timeline has an odd number of members, so a list of even length lacks one. That mistake is
+ * easy to make, by naming only the safekeepers that still have the timeline. The timeline would then count as complete,
+ * and a copy would be made with too few witnesses.
  */
 function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
   const members = plainMembers(declared);
@@ -117,8 +117,8 @@ function fromMemory(
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
   const members = plainMembers(lastWhole);
-  // If only one or two members were seen, they may have been the survivors of three, before the others were added to
-  // the cluster.
+  // If only one or two members were seen, there may really be three: the third may have lost its replica before it was
+  // added to the cluster.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
@@ -147,8 +147,8 @@ function fromCluster(
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
-      // A former member has left the cluster. Even if another safekeeper got a copy, by hand or from `restore`,
-      // computes may still use the former member.
+      // Look for a member that has been removed from the cluster. Computes may still use it, even if another safekeeper
+      // got a copy of the timeline, by hand or from `restore`.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
         const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;

@@ -2,15 +2,15 @@ import type { SafekeeperId } from '../ids.ts';
 
 type Ids = readonly SafekeeperId[];
 
-/** What the peers' lists of timelines show about one timeline. */
+/** What the other safekeepers' lists of timelines show about one timeline. */
 export interface Listing {
   readonly listedBy: Ids;
   /** Whether every safekeeper in `listedBy` has reported the timeline's activity. */
   readonly isReported: boolean;
   readonly hasGeneration: boolean | undefined;
   /**
-   * Whether all safekeepers in `listedBy` have the same WAL, or all have a compute. None of them can then be an
-   * outdated leftover.
+   * Whether all safekeepers in `listedBy` have the same WAL, or all have a compute. In that case none of them has a
+   * replica that is merely left over from a move.
    */
   readonly isInStep?: boolean;
 }

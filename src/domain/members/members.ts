@@ -12,16 +12,16 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members according to the last response of a replica. They are used only while no replica responds, when nothing
-   * can be copied anyway.
+   * The members according to the last response of any replica. They are used only while no replica responds. That is
+   * safe, because nothing can be copied then.
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
-   * Set while a rescue replaces the replicas, and with them the configuration that named the members. `lastKnown` then
-   * counts although replicas respond.
+   * Set while a rescue replaces all replicas, which also removes the configuration that named the members. `lastKnown`
+   * is then used even though replicas respond.
    */
   readonly isReseeded?: boolean;
-  /** The members when all of them last had the timeline. Empty if that was never seen. */
+  /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
   readonly lastWhole?: readonly SafekeeperId[];
   /** Safekeepers that list the timeline, or have had it since it was last complete. */
   readonly listedBy?: readonly SafekeeperId[];
@@ -35,7 +35,9 @@ export interface MemberSources {
   readonly hasMoved?: boolean;
   /** Safekeepers that have responded "deleted", which they forget when they restart. */
   readonly deletedOn?: readonly SafekeeperId[];
-  /** Whether one or two safekeepers may be a whole cluster. Not while peers are still being discovered. */
+  /**
+   * Whether one or two safekeepers may be taken for the whole cluster. False while peers are still being discovered.
+   */
   readonly allowsSmallCluster?: boolean;
 }
 
@@ -49,8 +51,8 @@ export interface Members {
   /** The membership configuration, which is sent with a pull. Its generation is 0 if the timeline has none. */
   readonly membership: Membership;
   /**
-   * New members of a joint configuration that still have the tombstone of an earlier exclusion. They have neither
-   * acknowledged WAL nor voted since.
+   * New members of a joint configuration that still respond "deleted", because they were once excluded from the
+   * timeline. They have neither acknowledged WAL nor voted since.
    */
   readonly unseeded?: readonly SafekeeperId[];
   /**

@@ -20,9 +20,9 @@ export interface MissedMembership {
 }
 
 /**
- * Finds members that lack the configuration of a finished change. The storage controller sends that configuration to a
- * majority and never again, even if the change is repeated. Undefined during a change, because the change itself still
- * sends its configurations.
+ * Finds members that have missed the final configuration of a change of members. The storage controller sends that
+ * configuration only until a majority has it, and never again, even if the change is repeated. Undefined while a change
+ * is under way, because the controller is then still sending configurations.
  */
 export function missedMembership(
   observation: Observation,
@@ -53,11 +53,13 @@ export function outdatedMembers(
 }
 
 /**
- * The configuration that the operator should deliver now, because some members have not received it within the grace
- * period. It does so only in the mode `Automatic`. One member that has the configuration is proof enough, because the
- * storage controller stores each one before it tells any safekeeper. Delivery matters in two cases. If the other
- * members that had a finished configuration have lost their disks, no commit succeeds without it. And the joint
- * configuration of an interrupted change must reach all members before the storage controller continues.
+ * The configuration that the operator should now send to members that have not received it within the grace period. The
+ * operator does that only in the mode `Automatic`. A configuration is valid even if only one member has it, because the
+ * storage controller stores each one before it tells any safekeeper.
+ *
+ * Sending it matters in two cases. If the other members that had a final configuration have lost their disks, no commit
+ * succeeds until it is sent. And the storage controller continues an interrupted change only when all members have the
+ * joint configuration.
  */
 export function dueDelivery(
   input: PlanInput,
@@ -123,7 +125,9 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
   );
 }
 
-/** Says which safekeepers the change is about, since when, and how to end it. */
+/**
+ * The plan that reports an unfinished change of members: which safekeepers it is about, since when, and how to end it.
+ */
 function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
   if (added === undefined) return blocked('GenerationConflict', message, undefined, { text: FINISH });
@@ -140,7 +144,10 @@ export function finishChange(target: readonly SafekeeperId[]): Advice {
   };
 }
 
-/** Marks new members that lack the timeline as awaited: it has not arrived there yet, so they have not lost it. */
+/**
+ * Marks the replicas of new members that lack the timeline as awaited. The timeline has not arrived there yet, so those
+ * members have not lost it.
+ */
 export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]): readonly Replica[] {
   const [current = [], added = []] = sets;
   return replicas.map((replica) =>
@@ -151,8 +158,8 @@ export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]):
 }
 
 /**
- * A member that responds that the timeline was deleted. A safekeeper that was removed and is being added again does not
- * count, because it responds the same until it gets the timeline.
+ * A member that responds that the timeline was deleted. A safekeeper that was excluded and is being added again does
+ * not count, because it also responds "deleted" until it gets the timeline.
  */
 export function findDeleted({ unseeded = [] }: Members, replicas: readonly Replica[]): Replica | undefined {
   return replicas.find(({ id, state }) => state === 'Deleted' && !unseeded.includes(id));

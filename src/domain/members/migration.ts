@@ -33,12 +33,12 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that lose the timeline with this change. They should respond during it. Otherwise the storage
-   * controller deletes their replicas later, and with them the timeline's WAL in remote storage, which the members
-   * need.
+   * Safekeepers that this change removes from the timeline. They should be reachable during the change. Otherwise the
+   * storage controller deletes their replicas later, which also deletes the timeline's WAL in remote storage, although
+   * the members still need it.
    */
   readonly givenUpBy: readonly SafekeeperId[];
-  /** The safekeepers of `givenUpBy` that do not respond now, and may return. */
+  /** The safekeepers of `givenUpBy` that do not respond now, but may return. */
   readonly absent: readonly SafekeeperId[];
 }
 
@@ -55,7 +55,9 @@ export interface MigrationInput {
    * Whether a new member has lost nothing: it has an intact replica, or still has the tombstone of its last exclusion.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
-  /** Whether so few of the new members have the timeline that no recovery could restore it on one that has lost it. */
+  /**
+   * Whether so few of the new members have the timeline that a recovery could not restore a lost replica among them.
+   */
   readonly isStuck: boolean;
   /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
   readonly mayRemoveMember: (id: SafekeeperId) => boolean;
@@ -89,16 +91,18 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const successor = replacements.get(leaving);
     if (successor !== undefined && next.includes(successor)) {
       const empty = added.filter((id) => !input.isUntouched(id));
-      // Abort, so that the old members can go on alone and be restored. After that the migration begins again.
+      // Abort the change, so that the old members can go on alone, and their lost replicas can be restored. After that
+      // the migration begins again.
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
-    // If the storage controller has committed the change but told no safekeeper yet, the abort finishes the change
-    // instead.
+    // Abort the change. If the storage controller has already committed it, but told no safekeeper yet, the controller
+    // finishes the change instead.
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
-  // Repeat the request. Any of the safekeepers in `moved` may still have its replica.
+  // Repeat the migration request until the storage controller confirms it. Any of the safekeepers in `moved` may still
+  // have its replica.
   if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
   for (const [leaving, successor] of replacements) {
     if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;
@@ -126,8 +130,8 @@ export function laggardsOf({ kind, target }: Migration, replicas: readonly Repli
 
 /**
  * The safekeepers of `givenUpBy` that still have a replica, although a finished change has removed them from the
- * timeline. Empty while those replicas may be needed: a member lacks its own, or no majority has the commits that they
- * know of.
+ * timeline. Empty while those replicas may still be needed: a current member lacks its replica, or the leftover
+ * replicas know of commits that no majority of the members has.
  */
 export function leftBehind(
   givenUpBy: readonly SafekeeperId[],

@@ -66,8 +66,8 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 }
 
 /**
- * Whether a timeline has moved to other safekeepers since the replica with the generation `own` was written ("Old disks"
- * in docs/internals/recovery.md). With `own` undefined: whether it may have.
+ * Whether the timeline has moved away from safekeeper `id` since its replica got the generation `own` ("Old disks" in
+ * docs/internals/recovery.md). If `own` is unknown, true means only that it may have moved.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);

@@ -2,8 +2,8 @@ import type { SafekeeperId } from '../ids.ts';
 import type { Answer, Observation } from '../observation.ts';
 
 /**
- * Safekeepers that are gone for good, with those that take their places in timelines without a membership configuration
- * ("Replaced safekeepers" in docs/internals/recovery.md).
+ * Maps each safekeeper that is gone for good to its successor, which takes its place in timelines without a membership
+ * configuration ("Replaced safekeepers" in docs/internals/recovery.md).
  */
 export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
 
@@ -23,13 +23,13 @@ export interface Replaced<Some extends Sources> {
   /** The observation without the responses of replaced safekeepers. */
   readonly observation: Observation;
   readonly sources: Some;
-  /** Former members of this timeline, which must never respond for it again. */
+  /** Members of this timeline that were replaced. They must never serve it again. */
   readonly former: readonly SafekeeperId[];
 }
 
 /**
- * Returns a message if a safekeeper took the place of a replaced one, and `spec.replace` no longer says so. That
- * safekeeper has to stay a member. Otherwise two computes with different lists could both commit.
+ * Returns a message if a successor has taken the place of a replaced safekeeper, but `spec.replace` no longer says so.
+ * The successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
  */
 export function findTakenPlace(
   observation: Observation,
@@ -73,7 +73,8 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // Skip the checks if `known` is the whole cluster: that is no list of members, and it contains every successor.
+    // Skip these checks if `known` is merely the list of all safekeepers. Every successor is in that list, so each
+    // would look like a member already.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {
@@ -83,7 +84,8 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
     }
   }
-  // Each entry of `spec.replace` applies separately: a member that still runs keeps its place.
+  // A safekeeper in `spec.replace` that still runs stays a member, even if other entries of `spec.replace` have taken
+  // effect.
   const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
   const replace = (ids: readonly SafekeeperId[]) => [
     ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),
@@ -119,7 +121,7 @@ function withoutPeers(answer: Answer, without: (ids: readonly SafekeeperId[]) =>
   return { ...answer, status: { ...answer.status, peers: without(answer.status.peers) } };
 }
 
-/** A former member that responds at all, so that a compute with the old list could still use it. */
+/** A replaced member that still responds in any way. A compute with the old list of safekeepers could use it. */
 export function findReturned(former: readonly SafekeeperId[], observation: Observation): SafekeeperId | undefined {
   return former.find((id) => {
     const answer = observation.get(id)?.answer;

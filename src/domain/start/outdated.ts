@@ -8,25 +8,27 @@ import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../h
 import type { Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
-// What the operator's baseline says of the replicas of a stopped safekeeper
-// ("One history" in docs/internals/histories.md).
+// Judges the replicas of a stopped safekeeper by the baseline, which is the history that the operator has stored ("One
+// history" in docs/internals/histories.md).
 
-/** Why the replica must not vote, if the baseline shows that. Peers are not asked, and cannot overrule it. */
+/**
+ * Why the replica must not vote, if the baseline shows it to be outdated. Peers are not asked, and cannot overrule the
+ * baseline.
+ */
 export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {
   // Ignore a baseline that is older than the replica's start. A rescue or a compute has begun the timeline again since
   // the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
   // Leave a replica with conflicting commits in place, so that the operator sees the conflict. Its vote does no more
-  // harm than that of a replica that lags.
+  // harm than the vote of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
   // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue
   // keeps, so two lagging replicas could elect a compute.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks WAL of the history that a rescue keeps';
-  // Ignore the member's stored commit position if one history has replaced another, because it belongs to the old
-  // history.
+  // If one history has replaced another, ignore the member's stored commit position, which belongs to the old history.
   const hasLost =
     baseline.replacedBytes === undefined &&
     own.flushLsn < commitLsn &&
@@ -40,13 +42,15 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 }
 
 /**
- * Whether a replica that was sealed as outdated is the best one left after an accepted loss. It is if it has more of
- * the history than the seed and every peer, and no peer has gone on without it.
+ * Whether a replica that was sealed as outdated is the best one left, now that a person has accepted a loss. That is so
+ * if it has more of the baseline's history than the rescue's seed and every peer, and no peer has gone on with other
+ * WAL.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;
   if (own.flushLsn <= maxLsn(seed?.lsn ?? INVALID_LSN, seed?.relayUntilLsn ?? INVALID_LSN)) return false;
-  // A compute that was elected on the seeds begins another history, even if it has written nothing yet.
+  // If a compute was elected on the rescue's seeds, another history has begun, even if that compute has written nothing
+  // yet.
   if (seed !== undefined && answersOf(peers).some(({ status }) => !hasWal(status) && hasGoneOn(status, seed)))
     return false;
   const whole = historyOf({ ...own, commitLsn: own.flushLsn });

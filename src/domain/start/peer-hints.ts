@@ -5,12 +5,14 @@ import type { Observation } from '../observation.ts';
 // What a stopped safekeeper may conclude about a timeline from its peers' responses alone.
 
 /**
- * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore
- * ("Deleted timelines" in docs/guides/restore.md). It is if the storage controller or the operator reports the
- * deletion, or if a peer does and only a minority still has the timeline. A peer that merely lacks it proves nothing:
- * it may have been down when the timeline was created. There are two exceptions. A compute that still uses the timeline
- * would create an empty replica here, which can vote. And if the operator last said that the timeline `isWanted` and a
- * peer has a replica, the tombstones may be from a rescue that has begun since.
+ * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore ("Deleted
+ * timelines" in docs/guides/restore.md). It is a leftover if the storage controller or the operator reports the
+ * deletion, or if a peer reports it and only a minority still has the timeline. A peer that merely lacks the timeline
+ * proves nothing: it may have been down when the timeline was created.
+ *
+ * In two cases the timeline is restored all the same. A compute still uses it, and would create an empty replica here,
+ * which can vote. Or the operator last said that the timeline `isWanted`, and a peer has a replica: the responses
+ * "deleted" may then come from a rescue that has begun since.
  */
 export function isLeftover(
   observation: Observation,
@@ -23,7 +25,8 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // Keep the timeline if the storage broker knows of another safekeeper that has it, and that was not asked.
+  // Do not call it a leftover if the storage broker knows of another safekeeper that has the timeline, and that was not
+  // asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;

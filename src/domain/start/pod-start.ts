@@ -7,7 +7,7 @@ export interface RosterAddress {
   readonly podIp?: string | undefined;
 }
 
-/** A peer of the roster, and what its address has just responded. */
+/** A peer that the roster names, and the response that has just come from its address. */
 export interface ProbedPeer {
   readonly id?: number | undefined;
   readonly url?: string | undefined;
@@ -24,7 +24,7 @@ export interface PodStart {
   readonly peers: readonly ProbedPeer[];
   readonly id: number | undefined;
   readonly podIp: string | undefined;
-  /** The disk has timelines, and no refill is under way. */
+  /** Whether the disk has timelines, and no refill is under way. */
   readonly isUsed: boolean;
   readonly waitedMs: number;
 }
@@ -35,11 +35,14 @@ export type PodStartPlan =
   | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
 
 /**
- * How long a pod of a new SafekeeperCluster waits for its peers. They may be starting on old disks, and need this long
- * to respond.
+ * How long a pod of a new SafekeeperCluster waits for its peers. The peers may be starting on disks that have
+ * timelines, and need this long to respond.
  */
 const NEW_CLUSTER_GRACE_MS = 5_000;
-/** How long a pod waits for a roster if its disk is in use or its peers have DNS names. The operator may be down. */
+/**
+ * How long a pod waits for its roster if it can do without one, because its disk has timelines or its peers have DNS
+ * names. The wait is short, because the operator may be down.
+ */
 export const ROSTER_TIMEOUT_MS = 5_000;
 
 /** Decides how `restore` begins in a pod: restore, start or wait. It never guesses the safekeeper's id. */

@@ -2,7 +2,10 @@
 export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
-  /** Set if an earlier start had sealed some of these timelines, so that this was not the first attempt. */
+  /**
+   * Set if an earlier start had already sealed some of these timelines, which means that this was not the first attempt
+   * to restore them.
+   */
   readonly wasSealed?: boolean | undefined;
   readonly count: number;
   /** The ids of the first few of the `count` timelines. */
@@ -32,8 +35,8 @@ export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
 }
 
 /**
- * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines. The failure lists only the first few
- * of those.
+ * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines. That cannot always be known, because
+ * the failure names only the first few.
  */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));

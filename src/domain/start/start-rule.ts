@@ -14,7 +14,7 @@ export type OwnState =
    * The replica knows its votes and where its log ends, but its older WAL is damaged, or somebody wants it replaced.
    */
   | 'Doubted'
-  /** No fault is known, but the replica could not be read, or could not be compared with its peers. */
+  /** `restore` found no fault, but could not read the replica, or could not compare it with its peers. */
   | 'Unjudged';
 
 /** A timeline that this safekeeper should have, and that is not complete on its disk. */
@@ -31,7 +31,7 @@ export interface Debt {
 export interface Circumstances {
   /** Whether an operator will restart the safekeeper to replace its seals. */
   readonly isManaged: boolean;
-  /** A person has ordered the start. */
+  /** Whether a person has ordered the start, with the file `safekeeper-operator.start-now`. */
   readonly isOrdered: boolean;
 }
 
@@ -43,27 +43,28 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // The vote of such a replica loses no commit, so it is sealed only if it will soon be replaced. It may even be the
-    // best replica, because all members may have the same damage, or all may be asked to repair at once.
+    // A doubted replica cannot lose a commit by voting, so it is sealed only if it will soon be replaced. It may even
+    // be the best replica there is: all members may have the same damage, or all may have been asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // Do not seal if the copy waits for a compute. Such a copy can wait for hours, and has not checked the other
-    // members' files yet.
+    // Do not seal if `fencing` makes the copy wait for a compute. That wait can last for hours, and the other members'
+    // files have not been checked yet.
     return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
   // If a person has ordered the start, a timeline that no member has stays unsealed, so that a compute can begin it
   // again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // A missing timeline with generations is sealed only if other members may have lost it too. A replica that a compute
-  // creates lacks the generation, and can vote only together with another such replica. And the operator can pull a
-  // missing replica, but needs a restart for a sealed one.
+  // A missing timeline with generations is sealed only if other members may have lost it too. Otherwise a seal is not
+  // needed: a replica that a compute creates again lacks the generation, and can vote only together with another such
+  // replica. And a seal has a cost: the operator can pull a missing replica, but has to restart the pod for a sealed
+  // one.
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
 
 /**
- * Whether the start should wait for this timeline, in a setup where nothing would lift its seal later. `holderCount` is
- * the number of peers that have listed timelines. `isWatched` says that an operator tracks this timeline.
+ * Whether the safekeeper's start should wait for this timeline, in a setup where nothing would replace a seal later.
+ * `holderCount` is the number of peers that have any timelines. `isWatched` says that an operator tracks this timeline.
  */
 export function isWorthWaiting(
   { own, hasGeneration, refusal, others }: Debt,
@@ -73,18 +74,19 @@ export function isWorthWaiting(
   // Do not wait for a missing timeline with generations: the operator can pull it while the safekeeper runs.
   if (own === 'Missing' && hasGeneration === true) return false;
   const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
-  // Do not wait if the quorum is lost. A rescue needs running safekeepers, and members that kept their disks but lack
-  // the timeline have most likely deleted it.
+  // Do not wait if the quorum is lost. If an operator tracks the timeline, its rescue needs running safekeepers. And if
+  // the other members have kept their disks but lack the timeline, it was most likely deleted.
   return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
 /**
- * How much longer a safekeeper waits when it yields to a peer: enough for the peer to end its own wait, and to start.
+ * How much longer a safekeeper waits if it lets a peer start first (`yieldsToPeer`). That is enough for the peer to end
+ * its own wait, and to start.
  */
 export const YIELD_MS = 10_000;
 
 /**
- * Whether this safekeeper waits longer for witnesses, so that a peer on which `restore` is also running starts first.
+ * Whether this safekeeper waits longer for intact peers, so that a peer which is also still in `restore` starts first.
  * Otherwise two safekeepers that wait for each other would both seal the timeline, and neither could then be restarted
  * for its repair.
  */
@@ -107,8 +109,8 @@ export interface Hearsay {
 
 /**
  * Whether `restore` knows every timeline that belongs on an empty disk. That matters because an unknown timeline cannot
- * be sealed. A timeline usually has three members, so while only one peer is unreachable or empty, another member lists
- * it.
+ * be sealed. A timeline usually has three members, so as long as at most one peer is unreachable or empty, another peer
+ * lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
   // No peer has a timeline. If the operator expects some, wait: wrong volumes are more likely than three lost disks.
@@ -125,22 +127,22 @@ export interface Refilled {
   readonly stopped: string | undefined;
   /** The number of complete timelines on the disk. */
   readonly onDisk: number;
-  /** The number of timelines for which {@link isWorthWaiting} holds. */
+  /** The number of timelines that the start should wait for (see {@link isWorthWaiting}). */
   readonly keepingFromStart: number;
 }
 
-/** Reason of a stop by a person or by the parent process. */
+/** The value of `stopped` if a person or the parent process has ended the refill. */
 export const INTERRUPTED = 'Interrupted';
 
 /**
  * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A disk that was in use
- * always starts. On an empty disk `restore` keeps trying, unless it `prefersSeals`. Otherwise a peer that is merely
+ * always starts. On an empty disk, `restore` keeps trying unless `prefersSeals` is set: otherwise a peer that is merely
  * late would leave a replica sealed until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
   if (onPartial === 'fail' || stopped === INTERRUPTED || stopped === 'SafekeeperIdConflict') return false;
-  // Start with the timelines that are there. After a power cut, all safekeepers might otherwise wait for each other.
+  // Start with the timelines that are there. Otherwise, after a power cut, all safekeepers might wait for each other.
   if (onPartial === 'continue' && onDisk > 0) return true;
   return !mayLackMore && stopped === undefined && (prefersSeals || keepingFromStart === 0);
 }

@@ -20,7 +20,7 @@ export function judgeTail(own: Log, peers: readonly Log[]): TailState {
   return peers.some((peer) => relate(wholeOf(own), peer).kind === 'Other') ? 'Contradicted' : 'Unconfirmed';
 }
 
-/** Whether `log` has all WAL of `earlier`, committed or not. */
+/** Whether `log` has all WAL of `earlier`, including WAL that is not committed. */
 export function contains(log: Log, earlier: Log): boolean {
   return relate(wholeOf(earlier), log).kind === 'Extension';
 }
