@@ -42,13 +42,13 @@ export interface RunControllersOptions {
   readonly registry: Registry;
   /** The namespace to watch; undefined to watch all. */
   readonly namespace: string | undefined;
-  /** Whether no other operator can be leading. */
+  /** Whether this operator is certain to be the only leader. */
   readonly isLeading: () => boolean;
   /** The leader-election Lease, if enabled. */
   readonly lease?: OperatorLease | undefined;
   /** Undefined if this operator serves no webhook. */
   readonly webhook?: WebhookEndpoint | undefined;
-  /** Called when both caches are filled. */
+  /** Called when the caches of SafekeeperClusters and SafekeeperTimelines are filled. */
   readonly onSynced?: () => void;
 }
 
@@ -56,7 +56,10 @@ const CLUSTER_WORKERS = 4;
 const TIMELINE_WORKERS = 32;
 const CLUSTER_RECONCILE_TIMEOUT_MS = 120_000;
 const TIMELINE_RECONCILE_TIMEOUT_MS = 180_000;
-/** Running reconciles are cancelled at once, because the next leader must not wait for this process. */
+/**
+ * At shutdown, running reconciles are cancelled at once, because the next leader must not have to wait for this
+ * process.
+ */
 const DRAIN_TIMEOUT_MS = 0;
 /** Caps the backoff, so that everything is reconciled soon after the API server is back, however long it was away. */
 const RETRY_DELAY_MAX_MS = 30_000;
@@ -201,7 +204,7 @@ export async function runControllers(
     protectionController.enqueue(key, 'user');
     if (change !== 'Other') clusterController.enqueue(key, 'user');
     if (change !== 'Ended') return;
-    // Update the status without waiting for the scan, which may hang on the safekeeper that is gone.
+    // Update the status without waiting for the next scan, which may hang on the safekeeper that has just stopped.
     summary.prioritize(key);
     summaryController.enqueue(key, 'user');
   };
@@ -230,7 +233,7 @@ export async function runControllers(
   const clusterController = new Controller({
     name: 'cluster',
     runtime,
-    // A cluster's first reconcile enqueues its timelines, so these must be listed before.
+    // Wait until the SafekeeperTimelines are listed, because a cluster's first reconcile enqueues them.
     sources: [watches(clusters, (cluster) => [keyOf(cluster)], { when: intentChanged }), onlySynced(timelines)],
     reconcile: reportingErrors(clusterReconciler.reconcile, {
       controller: 'cluster',

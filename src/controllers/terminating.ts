@@ -10,8 +10,8 @@ export type Terminating =
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /**
- * Judges an object whose deletion has begun; undefined for any other. If a finalizer holds the object, its status must
- * stop claiming that all is safe.
+ * Judges an object whose deletion has begun; undefined for any other. If a finalizer keeps the object from
+ * disappearing, the operator no longer manages it, so its status must stop claiming that all is safe.
  */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,

@@ -10,7 +10,10 @@ export function isUnexpected(error: unknown): boolean {
   return !(error instanceof Failure);
 }
 
-/** The message for an error. `stops` says what does not happen because of the error, worded to follow ", so". */
+/**
+ * The message for an unexpected error. `stops` says what does not happen because of the error, and is worded so that it
+ * can follow ", so".
+ */
 export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
     return `The operator has had an error for a minute, so ${stops}: ${describeError(error)}. It tries again by itself.`;

@@ -10,11 +10,14 @@ import { memoized } from './shared.ts';
 /** How a timeline counts in its cluster's totals, PodDisruptionBudget and metrics. */
 export interface Assessment {
   /**
-   * `Uncounted`: the timeline is being deleted, is left over from a deletion, or is retired, or its object has a wrong
-   * id.
+   * `Uncounted` means that the timeline does not count in any total: it is being deleted, is left over from a deletion,
+   * or is retired, or its object has a wrong id.
    */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
-  /** Reasons of Ready, and of Reconciling and Stalled when they are True. */
+  /**
+   * `ready` is the reason of the condition Ready. The next two fields are the reasons of Reconciling and Stalled, if
+   * those conditions are True.
+   */
   readonly ready: Reason;
   readonly reconciling: Reason | undefined;
   readonly stalled: Reason | undefined;
@@ -37,13 +40,14 @@ const UNREAD: Assessment = {
 };
 
 /**
- * Returns a function that assesses a `TimelineRecord` by its verdict and the last scan. So an unreachable safekeeper
- * counts at once, before its timelines are read again. Equal results share one object.
+ * Returns a function that assesses a timeline by the result of its last reconcile (its verdict), and by the last scan.
+ * Using the scan makes an unreachable safekeeper count at once, before its timelines are read again. Equal results
+ * share one object.
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));
-  // For a stale verdict: a timeline that was redundant counts as unread, and one that was degraded stays so until it is
-  // read.
+  // Assesses a timeline whose verdict is out of date. One that was redundant counts as unread, and one that was
+  // degraded stays degraded until it is read again.
   const voided = memoized((verdict: TimelineVerdict) => {
     const last = current(verdict);
     return last.state === 'Redundant' ? UNREAD : { ...last, holdsMaintenance: !verdict.isObsolete };
@@ -59,7 +63,7 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const reachableCount = verdict.witnesses.filter((id) => stateOf(id) === 'Reachable').length;
   const isAway = find('Ready', 'True') !== undefined && reachableCount < verdict.witnesses.length;
   const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
-  // A stuck replica does not count, because no commit reaches it.
+  // Do not count a stuck replica as present, because it accepts no commits.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
   const isCounted =
     reason !== 'TimelineNotFound' &&

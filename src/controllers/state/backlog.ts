@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { DelayHeap } from '../../kube/queue/delay-heap.ts';
 
-/** How many waiting timelines are read each second just to refresh their verdict, while no recovery can begin. */
+/** How many waiting timelines are read each second just to keep their state current, while no recovery can begin. */
 const REFRESHES_PER_SECOND = 20;
 /**
  * The most timelines that are read at once. The limit keeps these reads from delaying the requests of running
@@ -10,9 +10,9 @@ const REFRESHES_PER_SECOND = 20;
 const READING_MAX = 8;
 
 /**
- * The idle timelines of a mass loss that wait for their recovery, by `tenant/timeline`. Scans already show whether
- * their replicas are still missing. So each timeline is read only when its recovery can begin, which saves one read for
- * each.
+ * Holds the idle timelines that wait for their recovery after a mass loss, by `tenant/timeline`. They are not read
+ * while they wait, because the scans already show whether their replicas are still missing. Each is read only when its
+ * recovery can begin.
  */
 export class Backlog {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Reads that begin a recovery count against the rate for refreshes. So nothing is refreshed while copies finish
-    // quickly.
+    // Subtract the reads that began a recovery from the allowance for refreshes. So no timeline is read merely for a
+    // refresh while copies finish quickly.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -5,22 +5,22 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because that may walk all losses. With 1,000 losses it is computed
- * again after about 10 changes of the table, or after the next scan.
+ * Limits how often the storm brake is computed, because each computation may visit all lost replicas. With 1,000 of
+ * them, it is computed again after about 10 changes of the `TimelineTable`, or after the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 
 interface Derived {
   readonly spec: ClusterSpec;
   readonly inventory: Inventory;
-  /** The `TimelineTable`'s revision at which this result expires. */
+  /** This result expires when the `TimelineTable` reaches this revision. */
   readonly untilRevision: number;
   readonly reason: string | undefined;
 }
 
 /**
- * The storm brake of one cluster (docs/internals/recovery.md). It is computed from the `TimelineTable` on demand, so
- * nobody has to update it.
+ * The storm brake of one cluster, which stops recoveries while several safekeepers fail at once
+ * (docs/internals/recovery.md). It is computed from the `TimelineTable` on demand, so nobody has to update it.
  */
 export class Brake {
   private readonly table: TimelineTable;

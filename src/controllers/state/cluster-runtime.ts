@@ -43,14 +43,17 @@ export interface ClusterRuntimeOptions {
   readonly enqueueTimeline: (key: ObjectKey, priority: Priority) => void;
 }
 
-/** The parts of a usable SafekeeperCluster, shared by the controllers of clusters and timelines. */
+/**
+ * The in-memory state and the connections of a usable SafekeeperCluster, shared by the controllers of clusters and
+ * timelines.
+ */
 export class ClusterRuntime {
   readonly key: ObjectKey;
   readonly connection: ClusterConnection;
   readonly timelines: TimelineTable;
   readonly schedule: CheckSchedule;
   readonly admission: Admission;
-  /** Timelines that are being worked on. */
+  /** The work in progress on the cluster's timelines. */
   readonly trackings = new Trackings();
   readonly creations = new CreationBackoff();
   readonly podWatch = new PodWatch();
@@ -213,8 +216,9 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether a replica that the safekeeper does not find is sealed: `Managed` if the operator would restart the pod for
-   * it, otherwise `Unmanaged`. If a pod has too many seals to name them all, every missing replica counts as sealed.
+   * Whether a replica that the safekeeper does not find is sealed. Returns `Managed` if it is, and the operator would
+   * restart the pod to replace the seal; `Unmanaged` for any other seal; and undefined without one. If a pod has too
+   * many seals to name them all, every missing replica counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const sealed = this.podOf(id)?.sealed;
@@ -251,7 +255,7 @@ export class ClusterRuntime {
     this.migrations?.withdraw(key);
   }
 
-  /** Cancels all recoveries, and sends nothing more. */
+  /** Cancels all recoveries, and stops all requests to the cluster. */
   close(): void {
     for (const record of this.trackings.records()) this.trackings.end(record, 'the cluster is gone or unusable');
     this.connection.close();
@@ -327,7 +331,7 @@ export class ClusterRuntime {
     this.outdated = problem;
   }
 
-  /** Begins a scan, and clears the fault of the previous one. */
+  /** Begins a scan, and clears the unexpected error of the previous one. */
   beginScan(paused: string | undefined): void {
     this.pause = paused;
     this.unexpected = undefined;

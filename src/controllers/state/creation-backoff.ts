@@ -2,7 +2,8 @@ import { describeError } from '../../base/failure.ts';
 import { KubeApiError } from '../../kube/api-error.ts';
 
 /**
- * Whether the API server accepts new SafekeeperTimelines. After a failure, only one creation is tried for each scan.
+ * Tracks whether the API server accepts new SafekeeperTimelines. After a failure, the operator tries to create only one
+ * after each scan.
  */
 export class CreationBackoff {
   private isOpen = true;

@@ -3,20 +3,21 @@ import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 
 /**
- * A *gap* is a time in which an operator ran without keeping the ledger up to date: a release before 0.3.0, or one that
- * could not write it. The ledger then still has the timelines that were deleted meanwhile, and safekeepers forget
- * deletions. The ledger's age cannot show a gap, because an idle cluster never writes it. The cluster's status can,
- * because an operator that keeps the ledger says so there.
+ * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date:
+ * a release before 0.3.0, or an operator that could not write it. The ledger then still has the timelines that were
+ * deleted meanwhile, and safekeepers forget deletions, so those timelines would look lost. The ledger's age cannot show
+ * a gap, because an idle cluster never writes the ledger. The cluster's status can, because an operator that keeps the
+ * ledger says so there.
  *
- * After a gap the ledger's positions are still trusted. But that a timeline *exists* has to be confirmed by a second
- * source. Until then its entry is *unconfirmed*: it stays in the ledger, but the table has no such timeline.
+ * After a gap the ledger's positions are still trusted. But a second source has to confirm that a timeline *exists*.
+ * Until then its entry is *unconfirmed*: it stays in the ledger, but is not added to the `TimelineTable`.
  */
 export class LedgerGap {
-  /** The unconfirmed entries, by `tenant/timeline`. */
+  /** The ledger's entries whose timelines are not confirmed to exist, by `tenant/timeline`. */
   readonly unconfirmed = new Map<string, LedgerEntry>();
-  /** How many timelines the last operator knew. */
+  /** How many timelines the previous operator process knew. */
   readonly timelineCount: number;
-  /** Wall time in ms of the last operator's last scan, from which it had that count. */
+  /** Wall time in ms of the scan in which the previous operator process counted `timelineCount`. */
   private readonly countedAtMs: number;
   /** The latest wall time, in ms, at which any baseline in the ledger was read. */
   private lastReadAtMs = 0;
@@ -27,7 +28,8 @@ export class LedgerGap {
    */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
     const { records, protection, timelines, safekeepers = [] } = status;
-    // Release 0.3.0 had no `keepsLedger`. It set `areAllStored`, and only in a protected cluster.
+    // Release 0.3.0 had no field `keepsLedger`. It showed that it kept the ledger by setting `areAllStored`, but only
+    // in a protected cluster.
     const wasKept = records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
     if (wasKept || timelines === undefined) return undefined;
     const countedAtMs = Math.max(0, ...safekeepers.map(({ lastSeen = '' }) => Date.parse(lastSeen) || 0));
@@ -40,8 +42,8 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger turns out to be newer than the status, so that there was no gap. The ledger may then have
-   * timelines that the status has not counted.
+   * Whether the ledger turns out to be newer than the status, so that there was no gap after all. The ledger may then
+   * have timelines that the status has not counted yet.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;

@@ -16,37 +16,44 @@ import { KubeApiError } from '../../kube/api-error.ts';
 import { memoized, shared } from './shared.ts';
 import type { TimelineTable } from './table.ts';
 
-/** Where the pages of one cluster are stored. */
+/** Reads and writes the pages (ConfigMaps) of one cluster's ledger. */
 export interface PageStore {
   readonly namespace: string;
   /**
-   * Whether the ConfigMap with this cluster's journal also had another cluster's journal, when it was last read or
-   * written.
+   * Whether this cluster's journal shared its ConfigMap with another cluster's journal, when that ConfigMap was last
+   * read or written.
    */
   readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
   write(page: number, bytes: Buffer, signal: AbortSignal): Promise<void>;
 }
 
-/** The most entries in the journal. They take about 600 KiB, of the 1 MiB that a ConfigMap may have. */
+/** The limit on entries in the journal. That many take about 600 KiB, of the 1 MiB that a ConfigMap may have. */
 export const JOURNAL_ENTRIES_MAX = 4_000;
-/** Up to this many entries stay in the journal. They take under 10 KiB, which is not worth a further ConfigMap. */
+/**
+ * Up to this many entries are left in the journal instead of being moved to their shards. They take under 10 KiB, which
+ * is not worth a further ConfigMap.
+ */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
 /**
- * Keeps a cluster's ledger equal to its table of timelines. The ledger consists of *pages*, each in a ConfigMap: one
- * *journal*, and *shards*, among which the timelines are divided. Every change goes to the journal, which is always
- * written whole. Writing a shard takes its timelines out of the journal, and is called a *fold*.
+ * Keeps a cluster's ledger, the stored copy of its `TimelineTable`, up to date. The ledger consists of *pages*, each in
+ * a ConfigMap: one *journal* with recent changes, and several *shards*, among which the timelines are divided. Every
+ * change goes to the journal, which is always written whole. A *fold* writes one shard, and takes that shard's
+ * timelines out of the journal.
  */
 export class Ledger {
   private readonly table: TimelineTable;
   private readonly store: PageStore;
   private readonly onDamage: (page: number) => void;
-  /** The timelines in the journal: those of which the shards have no entry, or an outdated one. */
+  /** The timelines in the journal: those whose entry in their shard is missing or outdated. */
   private readonly journal = new Set<string>();
   /** The digest of each page, as it was last read or written. */
   private readonly digests = new Map<number, string>();
-  /** For each shard: how many unchanged entries of it were written with the journal since the shard's last fold. */
+  /**
+   * For each shard: how many times the journal was written with an unchanged entry of that shard, summed over its
+   * entries, since the shard's last fold.
+   */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
   private lastChanged: ReadonlySet<string> = new Set();
@@ -64,8 +71,8 @@ export class Ledger {
   }
 
   /**
-   * Whether this journal shares its ConfigMap with other clusters. Their writes then store it again, even while this
-   * cluster is idle.
+   * Whether this journal shares its ConfigMap with other clusters. Each of their writes then writes this journal again
+   * too, even while this cluster is idle.
    */
   get isJournalShared(): boolean {
     return this.store.isJournalShared;
@@ -110,9 +117,10 @@ export class Ledger {
   }
 
   /**
-   * Shrinks the journal; call it after each write of the journal. A shard is folded once rewriting its unchanged
-   * entries with the journal has cost as much as writing the shard. So folds at most double what is written. Nothing is
-   * lost if this fails. Returns the number of shards that it has written.
+   * Shrinks the journal by folding shards; call it after each write of the journal. Each such write repeats the
+   * journal's unchanged entries. A shard is folded once the repeats of its entries add up to the size of the shard, so
+   * folds at most double what is written. Nothing is lost if this fails. Returns the number of shards that it has
+   * written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
@@ -131,7 +139,10 @@ export class Ledger {
     return due.length;
   }
 
-  /** Folds the shards with the most changes, until the journal has at most `room` entries. */
+  /**
+   * Moves entries from the journal to their shards, beginning with the shard that has the most, until the journal has
+   * at most `room` entries.
+   */
   private async makeRoom(room: number, signal: AbortSignal): Promise<number> {
     if (this.journal.size <= room) return 0;
     const all = byShard(this.table.entryKeys());
@@ -145,7 +156,7 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // Reset the count before the write, so that a shard that is refused is not tried again at once.
+    // Reset the count before the write, so that the shard is not tried again at once if the API server refuses it.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);

@@ -4,8 +4,8 @@ import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 
 /**
- * A replica that its safekeeper does not have. The grace period, the storm brake, the status and the metrics all use
- * this entry.
+ * A replica that its safekeeper should have, but does not. The grace period, the storm brake, the status and the
+ * metrics all use this entry.
  */
 export interface Loss {
   /** When the loss was first seen: as monotonic time in ms, and as a timestamp for people. */
@@ -19,13 +19,13 @@ export interface Loss {
   /** Monotonic time in ms since when `process` has reported the loss. */
   readonly reportedSinceMs: number;
   /**
-   * Set if the safekeeper's process has refused a copy because of a directory that it could not load. The value is the
-   * monotonic time of the next attempt.
+   * Set if the safekeeper's process has refused a copy, because the timeline has a directory that it could not load.
+   * The value is the monotonic time of the next attempt.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if an existing directory has kept the safekeeper's process from creating a seed. The directory is probably a
-   * seal, which a pod that started without `restore` does not report.
+   * Set if a rescue could not create a new replica because the timeline's directory exists. The directory is probably a
+   * seal. Only `restore` reports seals, so the operator does not know of it if the pod started without `restore`.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -34,13 +34,13 @@ export type Losses = ReadonlyMap<SafekeeperId, Loss>;
 export const NO_LOSSES: Losses = new Map();
 
 /**
- * The delay after a pull has failed because the timeline's directory already exists. It is long, because such a pull
- * downloads everything in vain, and only a person can change that disk.
+ * The delay before the next pull, after one has failed because the timeline's directory already exists. The delay is
+ * long, because such a pull downloads everything in vain, and only a person can change that disk.
  */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
 /**
- * The delay after a pull that a seal has blocked. It is short, because a person may lift the seal, and only another
- * pull shows that.
+ * The delay before the next pull, after a seal has blocked one. The delay is short, because a person may remove the
+ * seal, and only another pull shows that.
  */
 const SEAL_RETRY_MS = 45_000;
 
@@ -55,8 +55,8 @@ const CLOCK_STEP_MS = 5_000;
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /**
- * The loss after the safekeeper's `process` has reported it. If that is a new process, only the time at which the loss
- * began is kept.
+ * Updates a loss after the safekeeper's `process` has reported it. If that is a new process, only the time at which the
+ * loss began is kept.
  */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
@@ -70,8 +70,8 @@ export function reportedLoss(known: Loss | undefined, process: ProcessStart | un
 }
 
 /**
- * Corrects the loss's timestamp after the wall clock was set. The next operator learns from these timestamps which
- * losses happened together.
+ * Corrects the loss's timestamp after the wall clock was adjusted. The next operator process uses these timestamps to
+ * tell which losses happened together.
  */
 export function withCorrectedDate(loss: Loss, clock: Now): Loss {
   const wallMs = clock.wallTimeMs() - (clock.monotonicMs() - loss.sinceMs);

@@ -20,7 +20,7 @@ import { packBranches, unpackBranches } from '../../api/packed-branches.ts';
 import { type BranchFacts, hasBranchFacts, NO_BRANCH_FACTS } from '../../domain/rescue/branch-facts.ts';
 import { shared } from './shared.ts';
 
-/** What is stored of a timeline: in its object, or in its cluster's status. */
+/** What the operator stores about a timeline, in the status of its SafekeeperTimeline or of its cluster. */
 export interface Facts {
   readonly memberFacts: MemberFacts;
   readonly positions: Positions;
@@ -37,7 +37,10 @@ interface ShowingObject {
 }
 
 export interface RecordObserver {
-  /** Called for every change of the timeline while a replica is lost, and when the last loss ends. */
+  /**
+   * Called for every change of the timeline while one of its replicas is lost, and once more when no replica is lost
+   * any more.
+   */
   readonly onLossChange: (record: TimelineRecord) => void;
   /** Called for every change that the ledger has to store. */
   readonly onEntryChange: (record: TimelineRecord) => void;
@@ -47,7 +50,7 @@ const NOTHING_PACKED = packPositions(NO_POSITIONS);
 /** Caches the positions that were unpacked last, because each step of a reconcile asks for them. */
 const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: unpackPositions });
 
-/** All that is known of one timeline, whether it has an object or not. */
+/** All that the operator knows of one timeline, whether or not the timeline has a SafekeeperTimeline. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
   /** Whether an earlier operator process has seen the timeline, even if nothing else about it was stored. */
@@ -111,7 +114,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.lastVerdict;
   }
 
-  /** Monotonic time in ms at which the reads for the verdict began. */
+  /** Monotonic time in ms at which the last reconcile began to read the replicas. */
   get readAtMs(): number {
     return this.lastReadAtMs;
   }
@@ -122,14 +125,17 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return atMs === undefined || endLsn === undefined ? undefined : { atMs, endLsn };
   }
 
-  /** Whether there is no verdict, or something has happened since the verdict that may have outdated it. */
+  /**
+   * Whether the result of the last reconcile (the verdict) is missing, or may be out of date because something has
+   * happened since.
+   */
   get isStale(): boolean {
     return this.lastVerdict === undefined || this.voidedAtMs !== undefined;
   }
 
   /**
-   * Whether a safekeeper is known to have had the timeline, even one that was replaced since. An object alone proves
-   * nothing, because it may have a mistyped id.
+   * Whether a safekeeper is known to have had the timeline, even one that was replaced since. A SafekeeperTimeline
+   * alone does not prove that, because it may have a mistyped id.
    */
   get wasSeen(): boolean {
     const { holders, membersWhenWhole, deletedOn } = this.currentMemberFacts;
@@ -162,8 +168,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Merges the ledger's entry into what a status has provided. The status is preferred for the members, because it
-   * shows their changes sooner. But its positions may be an hour old.
+   * Merges the ledger's entry into the facts that came from a status. For the members the status wins, because it shows
+   * their changes sooner. The WAL positions of both are merged, because those in a status may be an hour old.
    */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
@@ -207,20 +213,22 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     if (this.currentLosses.size > 0) this.observer.onLossChange(this);
   }
 
-  /** Marks the verdict as out of date. The stored facts stay. */
+  /** Marks the result of the last reconcile as out of date. The stored facts stay. */
   invalidateVerdict(nowMs: number): void {
     this.voidedAtMs = nowMs;
   }
 
   /**
-   * Accepts the timeline's current state, after a person has deleted the object of a timeline with a problem. A
-   * reported deletion of the timeline is forgotten only if a majority still has it. The members are kept.
+   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline while it had a
+   * problem. If a safekeeper has reported the timeline as deleted, that report is forgotten only if a majority still
+   * has the timeline. The members are kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // Accept hollow replicas only if the quorum is lost. If a majority is sound, a hollow replica is repaired instead.
+    // Stop treating replicas as hollow only if the quorum is lost. If a majority is intact, a hollow replica is
+    // repaired instead.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

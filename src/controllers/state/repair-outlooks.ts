@@ -6,12 +6,15 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 
 const UNREAD: Blocker = { reason: 'SiteUnread', message: 'the operator has not read the pods', isPassing: true };
 
-/** What the protection controller will do about bad replicas, so that a timeline asks for a person only when one is needed. */
+/**
+ * What the protection controller will do about each safekeeper's bad replicas (its *outlook*). Timelines use it to ask
+ * for a person only when one is needed.
+ */
 export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
   private refusalOfAll: Blocker | undefined = UNREAD;
 
-  /** The outlook for a safekeeper's repair. A safekeeper without a pod has no obstacles yet. */
+  /** What will happen to the safekeeper's bad replicas. For a safekeeper without a pod, no obstacle is known yet. */
   of(id: SafekeeperId): RepairOutlook {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }
@@ -26,7 +29,7 @@ export class RepairOutlooks {
     return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));
   }
 
-  /** Undefined unless the safekeeper's restart waits for another timeline that cannot be healed first. */
+  /** Set if the safekeeper cannot be restarted, because another timeline needs it and cannot be healed first. */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;
   }

@@ -12,8 +12,8 @@ export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, s
 }
 
 /**
- * Maps each leaving safekeeper to the one that takes its place, in timelines with a membership configuration. If the
- * target of a drain is replaced itself, its successor takes the place.
+ * Maps each safekeeper that is replaced or drained to the one that takes its place, in timelines with a membership
+ * configuration. If the target of a drain is itself replaced, the target's successor takes the place.
  */
 export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
   if (drain.size === 0) return replace;
@@ -36,8 +36,8 @@ export function countReplacements(
   const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
-    // A timeline has left only when the old safekeeper no longer lists it. Otherwise the storage controller would
-    // delete that replica later, and with it WAL in remote storage.
+    // A timeline counts as moved only when the old safekeeper no longer lists it. If a replica stayed there, the
+    // storage controller would delete it later, which also deletes WAL in remote storage.
     const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
       memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
     const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));
@@ -51,7 +51,7 @@ export function countReplacements(
       timelines: moving.length + others.length,
       copied: moving.filter((record) => hasLeft(record) && assess(record).state === 'Redundant').length,
       waiting: moving.filter(({ memberFacts }) => !memberFacts.computeHasList).length,
-      // Sorted, so that the same problem is shown each time and the status does not change.
+      // Sort the problems, so that the same one is shown each time and the status does not change.
       problem: moving.flatMap(({ verdict }) => verdict?.migrationProblem ?? []).sort()[0],
     };
   });

@@ -13,14 +13,17 @@ import type { TimelineTable } from './table.ts';
 export interface ScheduleOptions {
   readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
   readonly verifyIntervalMs: () => number;
-  /** Checks of WAL files pause while this is true, because each recovery checks the disks that it needs by itself. */
+  /**
+   * The periodic checks of WAL files pause while this is true, because each recovery checks the disks that it needs by
+   * itself.
+   */
   readonly areRecoveriesBusy: () => boolean;
   readonly isMassLoss: () => boolean;
   /** How many recoveries could begin now. */
   readonly freeSlots: () => number;
   /**
-   * Finds the timelines that should be read before their turn. That costs a fraction of reading them all. Never
-   * rejects.
+   * Finds the timelines that may have a problem, and should be read before their turn. That costs a fraction of reading
+   * them all. Never rejects.
    */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
   /** Requests a reconcile of the timeline, given as `tenant/timeline`. */
@@ -30,7 +33,7 @@ export interface ScheduleOptions {
   readonly random: () => number;
 }
 
-/** One reconcile, as the schedule sees it. Dispose it when the reconcile has ended. */
+/** The schedule's handle for one running reconcile. Dispose it when the reconcile has ended. */
 export interface Check extends Disposable {
   /**
    * The number of the round, if this reconcile should also check the timeline's WAL files. It selects which segments of
@@ -45,14 +48,14 @@ export interface Check extends Disposable {
  */
 const CHECKS_MAX = 64;
 /**
- * The most concurrent checks during a mass recovery. They follow each other without a pause, so they use the time that
- * slow copies leave free.
+ * The most checks that run at once during a mass recovery. They follow each other without a pause, so that they make
+ * progress while slow copies are running.
  */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * A *round* reads every timeline once, and lasts this long for each timeline. With 10,000 timelines that makes an hour,
- * the default of `verifyInterval`.
+ * A *round* reads every timeline once. Its duration is this many ms times the number of timelines: an hour with 10,000
+ * timelines, which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /** How often {@link screen} runs in a round: every five minutes in a round of an hour. */
@@ -65,8 +68,8 @@ export const FILE_INTERVALS = 6;
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The first round of file checks gets a random number below this. It is more than the number of rounds that are needed
- * to cover all segments of the longest timeline.
+ * The first round of file checks gets a random number below this limit. The number selects the segments that are read,
+ * so the limit is above the number of rounds that the longest timeline needs.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -108,8 +111,8 @@ export class CheckSchedule {
   }
 
   /**
-   * Whether the status should wait because a few timelines are still being read after the last scan. Otherwise every
-   * new or deleted branch would make the cluster unready for a moment.
+   * Whether the cluster's status update should wait, because a few timelines are still being read after the last scan.
+   * Otherwise every new or deleted branch would make the cluster unready for a moment.
    */
   get isSettling(): boolean {
     return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;
@@ -199,11 +202,14 @@ export class CheckSchedule {
 
 /** Cycles through all timelines of the table, with prioritized ones first. */
 class Round {
-  /** Counts the rounds. Its initial fractional part says where in the table the first round begins. */
+  /** Counts the rounds. The fractional part of its first value says where in the table the first round begins. */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();
-  /** An iterator over `first`. It is kept, because a new one would walk over all deleted entries of the map. */
+  /**
+   * An iterator over `first`. It is kept between calls, because a new iterator would have to skip all deleted entries
+   * of the map again.
+   */
   private nextFirst: Iterator<TimelineRecord, undefined> | undefined;
   private rest: Iterator<TimelineRecord, undefined> | undefined;
   private dueCount = 0;
@@ -217,7 +223,7 @@ class Round {
     return Math.floor(this.rounds);
   }
 
-  /** Makes this fraction of a round due. No more than one round is ever due. */
+  /** Makes the fraction `part` of all timelines due. At most one whole round is due at a time. */
   advance(part: number): void {
     this.dueCount = Math.min(this.table.size, this.dueCount + part * this.table.size);
   }
@@ -288,7 +294,7 @@ export async function screen(
   return due;
 }
 
-/** Only witnesses of healthy timelines are screened. Other timelines are about to be read anyway. */
+/** Screen a replica only if it is intact, and its timeline is healthy. Other timelines are about to be read anyway. */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);
 }

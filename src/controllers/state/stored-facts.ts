@@ -33,7 +33,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
-    // Check the baseline too, because lost replicas show no generation.
+    // Look for a generation in the baseline too, because the entries of lost replicas have none.
     isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,

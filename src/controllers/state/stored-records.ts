@@ -27,13 +27,14 @@ import { parseBaseline } from './stored-facts.ts';
 
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
-/** The most healthy timelines that are stored although a restarted operator could derive their members. */
+/** Of the healthy timelines whose members a restarted operator could derive by itself, at most this many are stored. */
 const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
- * Stores the facts of timelines that have no object in their cluster's `status.records`. The status is written at once,
- * and the ledger has what does not fit. To save space, most timelines are stored only under a hash of their name, here
- * called a *fingerprint*. The table *claims* such an entry when it learns the name.
+ * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. That
+ * status is written at once, and the ledger has what does not fit. To save space, most timelines are stored only under
+ * a hash of their name, here called a *fingerprint* (it is no digest of WAL). When the `TimelineTable` learns a
+ * timeline's name, it *claims* the entry with that hash.
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
@@ -54,7 +55,8 @@ export class StoredRecords {
       for (let at = 0; at < group.timelines.length; at += FINGERPRINT_LENGTH)
         this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
     }
-    // Earlier releases stored only `baselines`. That list may name timelines that were deleted long ago.
+    // Also read `baselines`, the only field that earlier releases stored. That list may name timelines that were
+    // deleted long ago.
     for (const [key = '', startLsn = '', commitLsn = ''] of baselines.map((entry) => entry.split(' '))) {
       this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline({ startLsn, commitLsn }, []) });
     }
@@ -152,7 +154,7 @@ export class StoredRecords {
 /** Groups timelines with equal facts into one entry, within the size limits of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
-  /** Caches each entry's key, because in a mass loss thousands of timelines have the same entry. */
+  /** Caches the key of each entry, because after a large loss thousands of timelines have the same entry. */
   private readonly keysOf = memoized((_memberFacts: MemberFacts) => new Map<string, string>());
   private count = 0;
 

@@ -26,18 +26,18 @@ import { factsOf } from './stored-facts.ts';
  * reconcile.
  */
 export interface Invalidated {
-  /** Timelines whose verdict a safekeeper's list contradicts, so that a replica may be lost. */
+  /** Timelines for which a safekeeper's list contradicts the last reconcile, so that a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
-  /** Timelines that an earlier scan has contradicted, and that have not been read since. */
+  /** Timelines for which an earlier scan found such a contradiction, and that have not been read since. */
   readonly stillContradicted: readonly TimelineRecord[];
   /** Timelines on a safekeeper that has restarted, and whose files may therefore have changed. */
   readonly restarted: readonly TimelineRecord[];
 }
 
 /**
- * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. The ledger and the statuses
- * only store these facts, and are read once, at the start. The table lives as long as the SafekeeperCluster, even while
- * that is unusable.
+ * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. This table is the source of
+ * truth. The ledger and the statuses are only stored copies, and are read once, when the operator starts. The table
+ * lives as long as the SafekeeperCluster, even while that is unusable.
  */
 export class TimelineTable {
   /** UID of the SafekeeperCluster: a later object may have the same name. */
@@ -50,10 +50,13 @@ export class TimelineTable {
   /** Safekeepers that have lost a replica since the cluster last had all its replicas. */
   private readonly losers = new Set<SafekeeperId>();
   private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
-  /** Timelines that have changed since the ledger last asked. */
+  /** Timelines that have changed since the ledger last collected the changes. */
   private unsaved = new Set<string>();
   private problem: string | undefined;
-  /** Set from the start until every safekeeper has sent its list, if the last operator did not keep the ledger. */
+  /**
+   * Set if the previous operator process did not keep the ledger up to date. Cleared once every safekeeper has sent its
+   * list.
+   */
   private gap: LedgerGap | undefined;
   private forgotten: readonly string[] = [];
   private changeCount = 0;
@@ -105,7 +108,7 @@ export class TimelineTable {
     return this.unsaved.size > 0;
   }
 
-  /** Why the ledger cannot be written, if that lasts. */
+  /** Why the ledger cannot be written, if the problem has lasted for a while. */
   get ledgerProblem(): string | undefined {
     return this.problem;
   }
@@ -114,7 +117,10 @@ export class TimelineTable {
     return this.lastScan;
   }
 
-  /** Number of timelines in each safekeeper's last list, even if an earlier operator process read it. */
+  /**
+   * The number of timelines in each safekeeper's last list. That list may have been read by an earlier operator
+   * process.
+   */
   get listedCounts(): ReadonlyMap<SafekeeperId, number> {
     return this.lastCounts;
   }
@@ -125,8 +131,8 @@ export class TimelineTable {
   }
 
   /**
-   * A lower bound on the timelines that are missing from the table because no safekeeper has sent this operator process
-   * a list yet.
+   * A lower bound on the number of timelines that the table lacks, while no safekeeper has sent this operator process a
+   * list yet.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -204,8 +210,8 @@ export class TimelineTable {
   }
 
   /**
-   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, because one of them may be lost. That is
-   * skipped if `isSurplus` finds that the last operator's count is reached without them.
+   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, because one of them may be lost. They are
+   * not added if `isSurplus` finds, from the previous operator's count of timelines, that they include deleted ones.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -256,8 +262,8 @@ export class TimelineTable {
   }
 
   /**
-   * Links the object to the timeline. The facts in its status are adopted only if this operator has not read the
-   * timeline yet.
+   * Links a SafekeeperTimeline to its timeline. The facts in the object's status are adopted only if this operator
+   * process has not read the timeline yet.
    */
   bind(record: TimelineRecord, object: SafekeeperTimeline): void {
     const { uid, name } = object.metadata;
@@ -274,8 +280,8 @@ export class TimelineTable {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
-    // Keep a timeline whose branches may be lost. Its facts are needed if a compute begins it again, and writes past
-    // those branch points.
+    // Do not forget a timeline whose branches may be lost. If a compute creates the timeline again and writes past
+    // their branch points, only these facts show that the branches lost their WAL.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
@@ -303,13 +309,14 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // Compare the counts before the lists are added, because new timelines in them could make up for lost ones.
+    // Compare the counts before the timelines of this scan are added. Otherwise new timelines could make up for lost
+    // ones in the count.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     const isSame = ({ id, state, timelines }: SafekeeperView) =>
       before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-    // Compare each verdict only once with the lists that were read after it, unless the lists have changed.
+    // Skip timelines that were already compared with the previous scan's lists, unless a list has changed since.
     const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
     const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
     // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
@@ -395,8 +402,8 @@ export class TimelineTable {
   }
 
   /**
-   * Whether the safekeeper's current process has shown that it has all its replicas intact, and each compute streams to
-   * it.
+   * Whether the safekeeper is *verified*: since its process started, it has shown that all its replicas are intact, and
+   * that each compute streams to it.
    */
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
@@ -408,7 +415,8 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // Even a sound replica may be awaiting a restart: a rescue replaces it if remote storage has more WAL.
+      // A replica that is about to be replaced does not count, even if it is intact. A rescue replaces an intact
+      // replica if remote storage has more WAL.
       if (verdict.repair === id) return false;
     }
     return true;
@@ -438,8 +446,8 @@ export class TimelineTable {
 }
 
 /**
- * Merges the deletions and bad replicas that the cluster's status has stored into the facts from an object's status.
- * The object's status lacks them if the API server has refused its later writes.
+ * Adds the deletions and bad replicas that the cluster's status has stored to the facts from a SafekeeperTimeline's
+ * status. The timeline's own status lacks them if the API server has refused its later writes.
  */
 function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;

@@ -8,10 +8,10 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines that the roster names for `restore`. The ledger has all of them, so in a large cluster the roster names
- * only the urgent ones: those that a person has decided on, then those that lack a replica, then deleted ones. The
- * positions in `kept` are reused while the WAL has only grown. Otherwise every commit would rewrite the status and all
- * pods.
+ * The timelines that the roster (the pod annotation that instructs `restore`) names. The ledger has all timelines, so
+ * in a large cluster the roster names only the urgent ones: first those that a person has decided on, then those that
+ * lack a replica, then deleted ones. The positions in `kept` are reused as long as the WAL has only grown. Otherwise
+ * every commit would rewrite the status and all pods.
  */
 export function toldTimelines(
   table: TimelineTable,
@@ -48,7 +48,7 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
   const isKept =
     earlier !== undefined &&
     [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
-    // A timeline whose members are unknown has no baseline.
+    // Without a baseline, as in a timeline whose members are unknown, compare only the replicas.
     (earlier.baseline === undefined || baseline === undefined
       ? earlier.baseline === baseline && earlier.replicas.size === commits.size
       : hasOnlyGrownLately(earlier.baseline, baseline));

@@ -24,7 +24,8 @@ export interface FailedRecovery extends FailedAttempts {
 
 interface KnownPlacement {
   /**
-   * What the replicas showed when the storage controller was asked. The response is reused while that stays the same.
+   * What the replicas showed when the storage controller was asked. The controller's response is reused as long as they
+   * show the same.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -33,34 +34,39 @@ interface KnownPlacement {
 }
 
 /**
- * The work in progress on one timeline. Losing it costs time, but never safety, because all that safety needs is in the
- * `TimelineRecord`. Other code gets it read-only.
+ * The work in progress on one timeline, such as a running recovery or a backoff. Losing this state costs time, but
+ * never safety, because all that safety needs is in the `TimelineRecord`. Other code gets it read-only.
  */
 export class Tracking {
   memory = EMPTY_MEMORY;
   /** Monotonic time in ms at which the last reads had ended. */
   readUntilMs = 0;
   readonly disks: KnownDisks;
-  /** The safekeepers' handles at the last reconcile, which show when one has got a new address. */
+  /**
+   * The safekeepers' handles at the last reconcile. They are kept to notice when a safekeeper has got a new address.
+   */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
-  /** Monotonic time in ms of the second read of offloaded WAL, after a first one has failed. */
+  /** Monotonic time in ms at which offloaded WAL is read again, after the first read has failed. */
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
   /** The last fence. Further attempts reuse it, so that no compute is interrupted again. */
   fence: Fence | undefined;
   /**
-   * The term of the last fence. It is kept after `fence` is cleared, because a quick recovery may end before its first
-   * status is written.
+   * The term of the last fence, for the status. It is kept after `fence` is cleared, because a quick recovery may end
+   * before its first status is written.
    */
   fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
   ended: readonly HistoryEntry[] = [];
   /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
-  /** The storage controller's last answer on the membership configuration that a rescue's seeds need. */
+  /**
+   * The storage controller's last answer about the timeline's members. A rescue needs it to give its new replicas a
+   * membership configuration.
+   */
   placement: KnownPlacement | undefined;
-  /** The last answers of `withPageserverCommits`, each of which has cost dozens of requests. */
+  /** Caches the results of `withPageserverCommits`, because each costs dozens of requests. */
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
@@ -75,8 +81,8 @@ export class Tracking {
   }
 
   /**
-   * Adds one read of the replicas. `knownSinceMs` may return a more exact time since which a safekeeper has given its
-   * response.
+   * Adds one read of the replicas. For each read, `knownSinceMs` may say since when the safekeeper has given that
+   * response, if another source knows that more exactly.
    */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
@@ -142,15 +148,18 @@ export class Tracking {
     this.refused = refused;
   }
 
-  /** Call it once in each reconcile. Returns for how many ms every reconcile has ended in this kind of wait. */
+  /**
+   * Returns for how many ms the timeline has been in this `kind` of wait without interruption. Call it once in each
+   * reconcile.
+   */
   waitedMs(kind: string | undefined, nowMs: number): number {
     if (this.wait === undefined || this.wait.kind !== kind) this.wait = { kind, sinceMs: nowMs };
     return nowMs - this.wait.sinceMs;
   }
 
   /**
-   * A safekeeper at a new address is treated as a new one: earlier observations say nothing about it, and a pull that
-   * relies on the old one is cancelled.
+   * Notices safekeepers with a new address, and treats them as new ones: what was observed at the old address is
+   * forgotten, and a pull that relies on the old address is cancelled.
    */
   follow(safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>): void {
     const before = this.safekeepers ?? safekeepers;
@@ -177,7 +186,7 @@ const COUNT_MAX = 25_000;
  */
 const ITEMIZED_COUNT_MAX = 500;
 
-/** The timelines of a cluster that are being worked on. A healthy one has a tracking only during its reconcile. */
+/** The `Tracking` of each timeline that is being worked on. A healthy timeline has one only during its reconcile. */
 export class Trackings {
   private readonly all = new Map<TimelineRecord, Tracking>();
   private wasMassLossScanned = false;
@@ -236,7 +245,7 @@ export class Trackings {
 function failedBefore(status: SafekeeperTimelineStatus, clock: Clock): FailedRecovery | undefined {
   const { recovery, history } = status;
   if (recovery === undefined) return undefined;
-  // An attempt that was running when the last operator stopped did not fail.
+  // Do not count an attempt as failed if it was still running when the previous operator process stopped.
   const count = recovery.nextAttemptAt === undefined ? recovery.attempt - 1 : recovery.attempt;
   if (count === 0) return undefined;
   const waitMs = Date.parse(recovery.nextAttemptAt ?? '') - clock.wallTimeMs() || 0;

@@ -10,8 +10,8 @@ import type { ReconcileContext } from './steps.ts';
 // Collects the input for the rules in domain/members/absence.ts.
 
 /**
- * The outcome to report instead of a blocked plan if nothing was lost, because the timeline is new, deleted or
- * mistyped; otherwise undefined.
+ * If the plan is blocked although nothing was lost, because the timeline is new, deleted or mistyped, returns the
+ * outcome to report instead. Otherwise undefined.
  */
 export function outcomeIfAbsent(
   context: ReconcileContext,
@@ -26,8 +26,8 @@ export function outcomeIfAbsent(
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
-  // Skip the warning only if the operator will remove the object itself. Any other object has to be deleted by a
-  // person.
+  // Report a deletion without a warning only if the operator will remove the SafekeeperTimeline itself. Otherwise a
+  // person has to delete that object, and needs the warning.
   const isPruned = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
   if (deletedOn.length === 0 || !isPruned) return undefined;
   const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');

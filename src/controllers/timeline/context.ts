@@ -36,7 +36,8 @@ export function contextOf(
   const stored = storedStatus(objects);
   const rescue = rescueOf(stored.rescue, stored.internal?.rescue);
   followRescue(record, stored);
-  // A person's decision on a rescue also approves all copies that the rescue makes.
+  // Ignore the mode `Propose` during a rescue: a person's decision on the rescue also approves all copies that it
+  // makes.
   const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;
   const tracking = cluster.trackings.of(record, stored, clock);
   const pause = readPause(spec?.paused ?? false, object?.metadata ?? {}, clock.wallTimeMs());
@@ -60,8 +61,8 @@ export function contextOf(
 }
 
 /**
- * Adopts the baseline in the status if another operator has finished a rescue. The baseline in this process's memory
- * then describes the history that was given up.
+ * Adopts the baseline from the status if another operator process has finished a rescue. In that case the baseline in
+ * this process's memory is outdated: it describes the history that the rescue gave up.
  */
 function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
   if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;
@@ -91,8 +92,8 @@ function recordOf(
 }
 
 /**
- * The object's status; empty if it is unreadable, so that it is written again. If a person has created an object beside
- * the operator's, it inherits the past recoveries and the fence of the operator's object.
+ * The object's status; empty if it is unreadable, so that it is written again. If a person has created a second object
+ * for the timeline, the new object inherits the past recoveries and the fence from the operator's.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

@@ -15,9 +15,9 @@ type Handled = Pick<
 >;
 
 /**
- * A person's decisions that have not been handled yet. The operator does not remove annotations, because a GitOps tool
- * would put them back. Instead it ignores a value that it has carried out or refused once. Otherwise that value would
- * approve a later loss that looks the same.
+ * A person's decisions that have not been handled yet. Decisions are annotations, and the operator does not remove
+ * them, because a GitOps tool would put them back. Instead it ignores a value that it has carried out or refused once.
+ * Otherwise that value would approve a later loss that looks the same.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
@@ -31,15 +31,16 @@ export function pendingDecisions({ object, status: before, rescue }: ReconcileCo
   };
 }
 
-/** The id of the decision that lets `restore` give up WAL of this timeline now. */
+/** The id of the person's decision that currently allows `restore` to give up WAL of this timeline, if any. */
 export function decisionInForce(context: ReconcileContext): string | undefined {
   const { rescue } = context;
   return rescue !== undefined && replacesReplicas(rescue) ? acceptanceOf(rescue) : pendingDecisions(context).forced;
 }
 
 /**
- * Marks the annotations of an object without a status as handled. Git and backup tools restore annotations without the
- * status that says they were handled. No proposal was shown for such an object yet, so its values must be old.
+ * Marks the decisions of an object without a status as handled, so that they are ignored. Git and backup tools restore
+ * the annotations, but not the status that says they were handled. The operator has not proposed anything on such an
+ * object yet, so its annotations must be from an earlier incident.
  */
 export function withOldDecisions(
   object: SafekeeperTimeline,
@@ -62,11 +63,12 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still waits for a decision, the annotation's value does not fit the proposal, and counts as refused.
+  // If the plan still asks for a decision, an annotation that is present does not match the proposal. It then counts as
+  // refused.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // A forced recovery of a sealed replica is done by `restore`, and leaves no entry in the status. So it counts as
-  // handled once a quorum is back.
+  // Treat `force-donor` as handled once a quorum is back. If the replica was sealed, `restore` makes the forced copy,
+  // and the status has no entry for it.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);
@@ -84,7 +86,9 @@ export function handledDecisions(
   };
 }
 
-/** Whether the restored replica has returned since the last status, whatever else may be wrong. */
+/**
+ * Whether the replica that the last status showed as being restored is back, even if the timeline has other problems.
+ */
 function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica[]): boolean {
   const recipient = before.recovery?.recipient;
   const wasLost = before.replicas?.some(({ safekeeperId, state }) => safekeeperId === recipient && state === 'Lost');
@@ -101,7 +105,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
     : ` The annotation ${name}: "${value}" belongs to another proposal.`;
 }
 
-/** Whether a person wants everything to be read and tried again now. */
+/** Whether a person has set the annotation `reconcile-at`, to have everything read and tried again now. */
 export function isReconcileRequested({ object, status }: ReconcileContext): boolean {
   return status.lastHandledReconcileAt !== annotationOf(object, annotations.reconcileAt);
 }

@@ -54,9 +54,9 @@ export async function checkDisks(
 }
 
 /**
- * Stops treating a member with wrong bytes as damaged, in two cases. While another member is in a worse state, this one
- * is needed as a witness, and the copy compares the witnesses' bytes anyway. And if the suspect segment is in remote
- * storage, a person can clear the mark by requesting a reconcile.
+ * Stops treating a member with wrong bytes as damaged, in two cases. First, another member is in a worse state: this
+ * one is then needed as a witness, and the copy compares the witnesses' bytes anyway. Second, the suspect segment is in
+ * remote storage, and a person has set the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;
@@ -71,8 +71,8 @@ function clearDamageMarks(context: ReconcileContext, observation: Observation): 
 }
 
 /**
- * Whether the timeline's offloaded WAL is due for a check. The time within the interval derives from its id, so
- * restarts of the operator do not move it.
+ * Whether the timeline's offloaded WAL is due for a check. Each timeline has a fixed time within the interval, derived
+ * from its id, so that restarts of the operator do not move the check.
  */
 function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext): boolean {
   if (tracking.rereadsOffloadedAtMs !== undefined) return clock.monotonicMs() >= tracking.rereadsOffloadedAtMs;

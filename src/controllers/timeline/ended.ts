@@ -9,7 +9,10 @@ import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
-/** The next reconcile reuses a recovery's reads of the replicas up to this age. A new read could take just as long. */
+/**
+ * After a recovery, the next reconcile reuses the recovery's reads of the replicas if they are at most this old. A new
+ * read could take just as long.
+ */
 const READS_AGE_MAX_MS = 2_000;
 
 /**
@@ -59,8 +62,8 @@ export function takeRecoveryResult({
     case 'Discarded':
     case 'Failed': {
       if (result.kind === 'Failed' && result.promised !== undefined) {
-        // Remember the position that the copy should have reached, so that the replica is no witness until it has
-        // caught up.
+        // Remember the position that the failed copy should have reached, so that the new replica does not count as
+        // intact until it has caught up.
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
@@ -68,7 +71,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // A discarded plan gets a backoff too: the cause may repeat, and each new fence raises the terms.
+      // Back off after a discarded plan too, as after a failure: the cause may repeat, and each new fence raises the
+      // terms.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({
@@ -80,7 +84,8 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // Neither result counts as a failure. The timeline keeps what it knows about the disks, and queues again.
+    // An overtaken or cancelled recovery does not count as a failure. The timeline keeps what it knows about the disks,
+    // and queues again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

@@ -106,7 +106,8 @@ export class Executor {
       migration === undefined || migrations === undefined
         ? undefined
         : { migration, migrations, laggards: laggardsOf(migration, planned.replicas) };
-    // Leave the queue of migrations, or the timeline would keep a place that others wait for.
+    // If no migration is wanted any more, leave the queue of migrations. Otherwise the timeline would keep a place that
+    // others wait for.
     if (wanted === undefined) migrations?.withdraw(key);
     // No recovery runs during a migration, because the storage controller makes the new members copy the timeline.
     const acted: Acted =
@@ -118,8 +119,9 @@ export class Executor {
   }
 
   /**
-   * Holds a pull or a migration back until the status shows it. Call `start` after the status write, which fails if the
-   * object has changed meanwhile. Disposing without `start` drops the work.
+   * Holds a pull or a migration back until the status shows it. Call `start` after the status was written; that write
+   * fails if the object has changed meanwhile. If the result is disposed without `start`, the pull or migration never
+   * begins.
    */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
@@ -177,8 +179,8 @@ export class Executor {
   }
 
   /**
-   * Completes the plan with checks of disks, and prepares the recovery. The checks are costly, so an automatic recovery
-   * takes a slot first. A proposal needs no slot.
+   * Checks the disks that the plan needs, and prepares the recovery. The checks are costly, so an automatic recovery
+   * first takes one of the slots that limit concurrent recoveries. A proposal needs no slot.
    */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);
@@ -259,9 +261,9 @@ export class Executor {
 }
 
 /**
- * Whether a recovery may start without a status write, which in a mass loss costs more than most copies. The write is
- * needed only where a restarted operator must reuse a fence that has interrupted a compute, continue a backoff, or know
- * which decisions were used.
+ * Whether a recovery may start before the status shows it. In a mass loss, writing the status costs more than most
+ * copies. The write is needed only if a restarted operator would miss something: a fence that has interrupted a
+ * compute, a backoff, or a person's decision that was used.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,

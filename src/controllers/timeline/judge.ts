@@ -32,8 +32,8 @@ import type { Acted, Judged, Observed } from './steps.ts';
 import { isDecidable, needsSeeds } from '../../api/rescue.ts';
 
 /**
- * In a cluster with more timelines than this, an idle timeline gets no object merely because its members are unknown.
- * There would be too many such objects.
+ * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that an idle
+ * timeline's members are unknown. There would be too many such objects.
  */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
@@ -102,8 +102,8 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 }
 
 /**
- * Changes a healthy outcome if one of the timeline's branch points is missing or in doubt. Intact replicas do not make
- * the timeline safe then.
+ * Replaces a healthy outcome if one of the timeline's branch points is missing or in doubt. The timeline is not safe
+ * then, even with intact replicas.
  */
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
@@ -120,8 +120,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * The members of a timeline that existed before this operator started. Each of them may have had a replica, so they are
- * stored as holders for the next operator.
+ * The current members of a timeline that existed before this operator process started. Each of them may have had a
+ * replica, so all are stored as `holders`, the safekeepers that have had the timeline.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -130,8 +130,8 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. One that is not
- * named is evidence against `spec.members`, until it says that it no longer has the timeline.
+ * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. If `spec.members`
+ * lacks one of them, it is in doubt until that safekeeper says that it no longer has the timeline.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -155,7 +155,7 @@ function verdictOf(
   const witnesses = witnessesOf(replicas);
   const possible = new Set([...record.memberFacts.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
-  // If a compute still commits, the timeline is not deleted: one safekeeper has deleted it by mistake.
+  // If a compute still commits, do not count the timeline as deleted: a single safekeeper has deleted it by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
   // A deletion is in doubt if nobody has reported it, and the storage controller still lists the timeline for other
   // members.
@@ -199,9 +199,9 @@ function verdictOf(
 }
 
 /**
- * Whether the timeline's pause and mode let the operator restart a pod for it. A repair raises a fence without
- * approval, so it needs the same settings as a fence. A rescue's restart needs only those for a rescue. The storm brake
- * and leadership are checked later, at the restart.
+ * Whether the timeline's pause and `recovery.mode` let the operator restart a pod for it. A repair raises a fence
+ * without asking for approval, so it is allowed only where a fence is. A restart for a rescue is allowed wherever the
+ * rescue is. The storm brake and leadership are checked later, at the restart.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
@@ -217,8 +217,8 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // A safekeeper that waits in `restore` counts as seen, because it may be waiting for somebody to name these
-    // members.
+    // Report `MembersUnknown` only when every safekeeper was seen. One that waits in `restore` counts as seen, because
+    // it may be waiting for a person to name these very members.
     const isAllSeen =
       cluster.memberIds !== undefined &&
       cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));

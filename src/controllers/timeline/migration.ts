@@ -17,8 +17,8 @@ import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
  * How long a safekeeper must have been back before a timeline is migrated to it. When a replaced safekeeper returns,
- * the storage controller deletes the replicas that were left on it. That takes up to 14 s, and would also delete a
- * timeline that has just moved back there, with its WAL in remote storage.
+ * the storage controller deletes the replicas that were left on it, which takes up to 14 s. A timeline that moved back
+ * to the safekeeper in that time would be deleted too, with its WAL in remote storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -30,8 +30,8 @@ export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: Cluste
 }
 
 /**
- * Whether the storage controller can be asked for this migration now. If not, the timeline queues, or leaves its turn
- * to others.
+ * Whether the storage controller may be asked for this migration now. If not, the timeline either waits in the queue of
+ * migrations, or lets other timelines go first.
  */
 export async function takeMigrationTurn(
   observed: Observed,
@@ -54,7 +54,9 @@ export async function takeMigrationTurn(
   return objection === undefined;
 }
 
-/** Starts the migration. It is cancelled if a safekeeper that has to give the timeline up stops responding. */
+/**
+ * Starts the migration. It is cancelled if a safekeeper that the migration removes from the timeline stops responding.
+ */
 export function startMigration(
   { key, cluster, timeline }: ReconcileContext,
   { migration, migrations }: WantedMigration,
@@ -108,7 +110,8 @@ async function isReachable(
 
 /**
  * Why the new safekeeper cannot take the timeline now. A change that began anyway would get stuck in the joint
- * configuration, where every commit also depends on that safekeeper. And a full disk would stop its healthy timelines.
+ * configuration, where every commit also depends on that safekeeper. And a copy that filled its disk would stop its
+ * healthy timelines.
  */
 async function migrationBlocker(
   { cluster, observation, clock }: Observed,
@@ -135,7 +138,10 @@ async function migrationBlocker(
   return free < needed ? `the disk of safekeeper ${joining} has no space for the timeline` : undefined;
 }
 
-/** The outcome while a migration waits for its turn or for a repeat. Other problems of the timeline come first. */
+/**
+ * The outcome to report while a migration is queued, or waits for its next attempt. If the timeline has another
+ * problem, that one is reported instead.
+ */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;
   const againMs = migrations.failure(context.key, migration.kind)?.againMs ?? 0;
@@ -163,7 +169,7 @@ export function waitForMigration(context: ReconcileContext, wanted: WantedMigrat
     reason: 'Migrating',
     ready: 'ReplicaUnreachable',
     stalled: isOverdue ? 'ReplicaUnreachable' : isFailing ? 'RecoveryKeepsFailing' : undefined,
-    // The timeline is enqueued earlier if its turn comes.
+    // This is the latest time for the next reconcile. The timeline is enqueued earlier if its migration gets its turn.
     untilMs: failure !== undefined && failure.againMs > nowMs ? failure.againMs : nowMs + BLOCKED_RECHECK_MS,
     message: describe(migration, migrations, key) + (failure === undefined ? '' : describeLaggards(wanted)),
   };

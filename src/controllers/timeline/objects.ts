@@ -49,8 +49,8 @@ export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>,
 }
 
 /**
- * Whether the timeline is a routine part of a mass loss, and so gets no object and no events. For thousands of
- * timelines those would take longer than the recoveries, and add no information.
+ * Whether the timeline is a routine part of a mass loss, and so gets no SafekeeperTimeline and no events. For thousands
+ * of timelines, writing those would take longer than the recoveries, and add no information.
  */
 export function isPartOfMassLoss(
   { trackings }: Pick<ClusterRuntime, 'trackings'>,
@@ -118,8 +118,8 @@ export class InventoryObjects {
   }
 
   /**
-   * Deletes the object if the operator created it, and only in the version that was judged. A changed object is judged
-   * again.
+   * Deletes the object if the operator created it. If the object has changed since this reconcile read it, it stays,
+   * and the next reconcile decides again.
    */
   async remove(object: SafekeeperTimeline, cluster: ClusterRuntime, signal: AbortSignal): Promise<void> {
     const { client, log } = this.options;
@@ -137,9 +137,9 @@ export class InventoryObjects {
 }
 
 /**
- * Whether the operator created the object for this cluster. It checks label and owner, because anybody can copy a
- * label. Backup tools restore objects without owners. Such an object must have the name that the operator would give
- * it.
+ * Whether the operator created the object for this cluster. Both label and owner are checked, because anybody can copy
+ * a label. Backup tools restore objects without owners, so an object without one counts if it has the name that the
+ * operator would give it.
  */
 export function isOurs(
   { metadata, spec }: SafekeeperTimeline,

@@ -74,9 +74,9 @@ async function read(
 }
 
 /**
- * Reads the survivor of a planned rescue again if a peer's later read shows more commits. Under a writing compute, a
- * commit between two reads would otherwise count as lost in one plan and not in the next. That would change the plan's
- * id, and void a person's decision.
+ * While a rescue is planned, reads the surviving replica again if a peer, which was read later, shows more commits.
+ * Otherwise, while a compute writes, a commit between the two reads would count as lost in one plan and not in the
+ * next. That would change the plan's id, and so invalidate a person's decision.
  */
 async function withSurvivorLast(
   context: ReconcileContext,
@@ -95,8 +95,9 @@ async function withSurvivorLast(
 }
 
 /**
- * The pageserver's last known position, together with the position in the stored rescue plan, which shows whether the
- * pageserver has moved since. Until a restarted operator has read the pageserver, the plan's position is used.
+ * The pageserver's last known position. If a rescue is planned, the result also has the position from the stored plan,
+ * so that callers can tell whether the pageserver has moved since. Until a restarted operator has read the pageserver,
+ * the plan's position stands in for the current one.
  */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
@@ -120,8 +121,8 @@ function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: Pageserver
 }
 
 /**
- * Whether the pageserver still cannot read from the replicas that the plan has seen. Retiring a timeline with a gap in
- * its WAL does not change that.
+ * Whether the loss that the rescue was planned for still holds: the pageserver cannot read further WAL from the
+ * replicas. That stays true for a timeline that was retired because of a gap in its WAL.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -134,8 +135,8 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
 }
 
 /**
- * Whether a rescue with seeds is still replacing replicas. That lasts until all seeds are created or, if the rescue was
- * abandoned, until the next plan is made.
+ * Whether a rescue without a surviving replica is still creating new, empty replicas (seeds). That lasts until all
+ * seeds are created or, if the rescue was abandoned, until the next plan is made.
  */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
   if (rescue === undefined || rescue.survivor !== undefined) return false;
@@ -144,8 +145,9 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Sets the shortfall to the pageserver's current position. During a rescue the pageserver advances because of the
- * rescue itself, so its progress is no evidence for a replica that a compute has filled.
+ * Marks the replicas as ending before the pageserver's current position (`shortfall`), even if the pageserver has
+ * advanced. Normally such progress shows that a compute has filled a replica again. But during a rescue, the rescue
+ * itself makes the pageserver advance.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -210,8 +212,8 @@ async function askWhetherDeleted(
 }
 
 /**
- * Notes which process of a safekeeper reports each loss. The loss is kept while the safekeeper does not respond,
- * because the same process may return.
+ * Notes which process of a safekeeper reports each lost replica. A loss is remembered while the safekeeper does not
+ * respond, because the same process may return.
  */
 async function followLosses(
   { cluster, record, timeline, tracking, clock }: ReconcileContext,
@@ -228,8 +230,8 @@ async function followLosses(
       observation.set(id, { ...reading, answer: { ...answer, problem: 'it waits for restore', isRestoring: true } });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Ask for the current process only if the safekeeper has had the timeline, or has a known loss. Most others are not
-    // members, and the last scan's reading is good enough for them.
+    // Ask the safekeeper when its process started only if it has had the timeline, or has a known loss. Most other
+    // safekeepers are not members, and the start time from the last scan is good enough for them.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
@@ -254,8 +256,9 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers the reads, with the time since which each response has been the same. For a lost replica that time comes
- * from the `TimelineRecord`, and for an unreachable safekeeper from the scans, because both may have seen it earlier.
+ * Remembers the reads, and since when each safekeeper has given the same response. For a lost replica that time comes
+ * from the `TimelineRecord`, and for an unreachable safekeeper from the scans, because either may have noticed the
+ * problem before this timeline was read.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

@@ -27,7 +27,10 @@ const TIMEOUT_MS = 20_000;
 /** Rounds an LSN up to 8 bytes, because a pageserver's position includes the padding after a WAL record. */
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
-/** While the history is in doubt, adds to each status whether the pageserver has that replica's commits. */
+/**
+ * While it is in doubt whether replicas and pageserver have the same history, adds to each replica's status whether the
+ * pageserver has that replica's commits.
+ */
 export async function withPageserverCommits(
   context: ReconcileContext,
   observation: Observation,
@@ -62,8 +65,8 @@ export async function withPageserverCommits(
 }
 
 /**
- * Whether the replicas have to be compared with the pageserver. That begins before a rescue is planned, because even
- * its first plan could otherwise give up the history that the pageserver has.
+ * Whether the replicas have to be compared with the pageserver. Comparing begins before a rescue is planned. Otherwise
+ * even the rescue's first plan could give up the history that the pageserver has.
  */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
   if (hasOpenRescue(context)) return true;

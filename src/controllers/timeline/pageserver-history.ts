@@ -10,7 +10,10 @@ import type { ReconcileContext } from './steps.ts';
 // Detects a pageserver that is stuck because it has another history than the replicas ("The pageserver's history" in
 // docs/internals/histories.md).
 
-/** Adds `isWithinRecord` to the position of a pageserver that stands still before the end of the replicas. */
+/**
+ * Checks whether a pageserver that has stopped advancing is stuck in the middle of one of the replicas' WAL records,
+ * which would show another history. Returns the pageserver's position, with the result in `isWithinRecord`.
+ */
 export async function checkPageserverHistory(
   context: ReconcileContext,
   observation: Observation,
@@ -24,8 +27,8 @@ export async function checkPageserverHistory(
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check only a fork within the baseline. The plan recognizes a foreign compute by itself,
-    // unless the baseline already has that compute's term.
+    // Once a rescue is planned, check only histories that may fork before the end of the baseline. A later fork comes
+    // from a compute whose term the baseline lacks, and the rescue's plan recognizes such a compute by itself.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

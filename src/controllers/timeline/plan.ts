@@ -52,13 +52,13 @@ export function memberSources({ cluster, record, spec }: ReconcileContext): Memb
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
-    // A safekeeper that had no timelines in the last status counts as having sent its list.
+    // Do not wait for the list of a safekeeper that had no timelines according to the last status.
     unlisted: [...safekeepers.keys()].filter(
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // `spec.replace` does not apply to a timeline with a configuration, even while no replica shows that. Only a
-    // migration changes its members.
+    // Do not apply `spec.replace` to a timeline that is known to have a membership configuration, even while no replica
+    // shows it. Only a migration changes the members of such a timeline.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

@@ -4,7 +4,10 @@ import type { Plan } from '../../domain/recovery/plan.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
-/** Marks the wait as planned if the timeline only lacks a safekeeper that is being restarted on purpose. */
+/**
+ * Reports the wait as a planned restart, instead of an incident, if the timeline's only missing member is being
+ * restarted on purpose.
+ */
 export function unlessPlanned(
   { podWatch }: ClusterRuntime,
   wait: Extract<Plan, { kind: 'Wait' }>,

@@ -20,15 +20,15 @@ type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
 /**
  * Whether `fencing: Never` forbids the repair. If the cluster has that setting, `restore` would refuse to copy. If only
- * the timeline has it, the operator must not ask `restore` to copy.
+ * the timeline has it, `restore` does not know, so the operator must not ask for the copy.
  */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
 /**
- * Whether waiting for a restart is useless: nobody may restart the pod, or the last restart left the seal in place and
- * the operator's next one is not due.
+ * Whether waiting for a restart is useless. Either nobody may restart the pod, or the last restart has left the seal in
+ * place, and the operator will not try again soon.
  */
 export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): boolean {
   const { cluster, record, timeline, settings, clock } = context;
@@ -79,8 +79,8 @@ function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailu
 }
 
 /**
- * Whether the operator restarts the pod by itself. It leaves the restart to a person if the replica is sealed in a pod
- * that it does not manage, and for other bad replicas while the storm brake is on.
+ * Whether the operator restarts the pod by itself. It leaves the restart to a person in two cases: the replica is
+ * sealed in a pod that the operator does not manage, or the replica is otherwise bad and the storm brake is on.
  */
 function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
   const { protection, recovery } = context.cluster.spec;
@@ -127,8 +127,8 @@ function lastRepair(
 }
 
 /**
- * The advice when a rescue needs a person to restart a safekeeper: to restart the pod if that is allowed, or else what
- * has to happen first. If safekeepers do not run in pods, `advice` is returned unchanged.
+ * The advice when a rescue needs a person to restart a safekeeper. It names the pod's restart if that is allowed, and
+ * otherwise what has to happen first. If safekeepers do not run in pods, `advice` is returned unchanged.
  */
 export function byPerson(
   context: ReconcileContext,
@@ -141,9 +141,9 @@ export function byPerson(
 }
 
 /**
- * What has to happen before a person may stop these safekeepers for work by hand. During a rescue, commits may pause,
- * but no disk may be lost. If deleting a pod would delete a disk that is still needed, the advice is to do `work` in
- * the running pod.
+ * What has to happen before a person may stop these safekeepers to work on their disks; undefined if nothing. During a
+ * rescue a stop may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is still
+ * needed, the advice is to do `work` without deleting the pod.
  */
 export function beforeStop(
   { cluster }: ReconcileContext,

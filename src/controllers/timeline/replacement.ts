@@ -30,15 +30,15 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
   return {
     replaced: sortedIds(former),
     hasMoved: successors.every((status) => status !== undefined) || (isSame && hasMoved),
-    // A compute on the successors must have the new list of safekeepers, because one with the old list never connects
-    // to them.
+    // A compute that is connected to the successors must have the new list of safekeepers, because the old list does
+    // not name them.
     computeHasList: successors.every((status) => (status?.computes ?? 0) > 0) || (isSame && computeHasList),
   };
 }
 
 /**
- * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as soon
- * as the spec asks for its move.
+ * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as
+ * replaced as soon as the spec asks to move its timelines.
  */
 function learnMigration(
   { key, record, cluster: { spec, migrations } }: ReconcileContext,
@@ -52,7 +52,8 @@ function learnMigration(
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
-  // A move that the spec no longer asks for stays listed until the storage controller has finished or aborted it.
+  // If the spec no longer asks for a move that has begun, keep listing it until the storage controller has finished or
+  // aborted it.
   const undone = members.sets.length > 1 || !isTold ? begun.filter((id) => !moves.has(id)) : [];
   const replaced = sortedIds([...leaving, ...undone]);
   const hasMoved = replaced.every((id) => !current.includes(id));
@@ -60,9 +61,9 @@ function learnMigration(
 }
 
 /**
- * Safekeepers whose migration has begun. An earlier operator process may not have stored that. So a safekeeper also
- * counts if its successor is already a member. The storage controller is then asked once more, which makes it tell the
- * computes.
+ * The safekeepers whose migration has begun. An earlier operator process may not have stored that, so a safekeeper also
+ * counts if its successor is already a member. The migration is then requested once more, which makes the storage
+ * controller tell the computes the new members.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,

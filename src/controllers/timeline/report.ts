@@ -43,9 +43,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before a refused status is written again. That is soon, because people see an outdated status
- * meanwhile. But the wait grows by `each` for every tracked timeline, so that the whole cluster causes about one write
- * a second.
+ * How long to wait before a refused status is written again. The wait is short, because people see an outdated status
+ * meanwhile. But it grows by `each` for every tracked timeline, so that the whole cluster causes about one write a
+ * second.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
@@ -79,7 +79,7 @@ export class Reporter {
     await inventory.prune(context, judged, signal);
   }
 
-  /** Reports an object that cannot be reconciled, or not yet. */
+  /** Reports an object whose replicas were not read, because it cannot be reconciled at all, or not yet. */
   async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
     const { statusWriter, storable, clock } = this.options;
     const { status: before = {}, spec } = object;
@@ -205,7 +205,8 @@ function newEvents(
     types.some((type) => condition(before, type)?.reason !== condition(after, type)?.reason);
   const wasReady = condition(before, 'Ready')?.status;
   const failed = tracking?.ended.some((entry) => entry.outcome === 'Failed') === true ? tracking.failed : undefined;
-  // A wait gets one event for its reason, not one for each of its stages.
+  // While a timeline waits, send an event only when the reason of Ready or Stalled changes, not for each stage of the
+  // wait.
   const isNew =
     outcome.kind === 'Wait' || outcome.kind === 'Queued'
       ? changed('Ready', 'Stalled')

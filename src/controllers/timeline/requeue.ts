@@ -14,8 +14,8 @@ export const PROGRESS_INTERVAL_MS = 5_000;
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
 /**
- * The shortest interval between reconciles while the compute does not stream to a member. It is short, because drains
- * and rollouts wait until it does.
+ * The shortest interval between reconciles while the compute does not stream to a member. The interval is short,
+ * because drains and rollouts wait until the operator sees the compute stream again.
  */
 const DETACHED_MS_MIN = 2_000;
 /** The shortest interval for checking whether the compute uses the new list of safekeepers. */
@@ -79,8 +79,8 @@ function pollAfterMs({ cluster, clock }: ReconcileContext, judged: Judged, isBus
 }
 
 /**
- * The delay for a timeline that goes into the `Backlog`: one that only waits for its recovery in a mass loss, and is
- * not urgent. Undefined for any other.
+ * The delay before the next reconcile of a timeline that goes into the `Backlog`, because it only waits for its
+ * recovery in a mass loss, and is not urgent. Undefined for any other timeline.
  */
 function backlogDelayMs(
   { cluster, rescue, clock }: ReconcileContext,
@@ -109,7 +109,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      // A retry's backoff is not raised to the minimum, because it is meant to be very short while commits wait.
+      // Do not apply `AGAIN_MS_MIN` to a retry's backoff, which is meant to be very short while commits wait.
       const waitMs = Math.max(
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
@@ -120,8 +120,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // Check a hollow replica often: a compute may be refilling it, and people must not be asked to stop the
-      // safekeeper then.
+      // Check a hollow replica often. A compute may be refilling it, and the status must then not ask people to stop
+      // the safekeeper.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':

@@ -19,9 +19,9 @@ const TIMEOUT_MS = 20_000;
 
 /**
  * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as
- * damaged. It marks only so many that enough witnesses remain for a repair, and marks the others after that repair.
- * That is safe: a damaged member still knows where its log ends, and `restore` takes each WAL record from a member that
- * has it intact.
+ * damaged. It marks only as many members as leave enough witnesses for a repair, and marks the others after that
+ * repair. That is safe: a damaged member still knows where its log ends, and `restore` takes each WAL record from a
+ * member that has it intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -49,8 +49,9 @@ export async function scrub(
 }
 
 /**
- * Checks known damage again when a member's files look complete. Complete files alone prove nothing: they also look
- * complete once the bad segment is uploaded, and all members then read the same object. Undefined without a response.
+ * Checks a member's known damage again, once its files look complete. Complete files alone do not show that the damage
+ * is gone: they also look complete after the bad segment was uploaded, when all members read the same object from
+ * remote storage. Undefined without a response.
  */
 export async function recheckDamage(
   context: ReconcileContext,

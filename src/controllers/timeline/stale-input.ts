@@ -25,9 +25,9 @@ export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
 const CLUSTERS_MAX = 256;
 
 /**
- * Checks the objects on the API server, and returns why they forbid a recovery that the caches allow; otherwise
- * undefined. A cache may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and
- * deliver nothing.
+ * Reads the objects again from the API server before a recovery, and returns why they forbid it; otherwise undefined.
+ * The caches that allowed the recovery may be outdated without any sign: when etcd is restored from a backup, a watch
+ * can stay open and deliver nothing.
  */
 export async function findStaleInput(
   { object, spec, cluster }: Basis,

@@ -90,7 +90,7 @@ function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescu
   return branches === '' ? notes : { ...notes, branches };
 }
 
-/** The status of an object whose replicas were not read. It keeps everything that the previous status remembers. */
+/** The status of an object whose replicas were not read. It keeps all facts from the previous status. */
 export function buildUnreadStatus(
   object: SafekeeperTimeline,
   { outcome, advice }: Told,
@@ -163,8 +163,8 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether a rescue only waits for the restart that its status has announced. The status is not written then, because
- * every restart would cost a write for each of the safekeeper's timelines.
+ * Whether a rescue only waits for a restart that its status already shows. The status is then not written again,
+ * because otherwise every restart would cost a write for each of the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
@@ -188,14 +188,14 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       safekeeperId,
       state,
       generation,
-      // A change of `lostSince` is written. It changes when the clock is set, and it tells the next operator which
-      // losses came together.
+      // Write the status when `lostSince` changes, which happens when the clock is adjusted. The next operator process
+      // uses it to tell which losses happened together.
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
-    // A change in the note about an ignored annotation is written: its author waits for a response, and no other field
-    // shows it.
+    // Write the status when the note about an ignored annotation changes: the annotation's author waits for a response,
+    // and no other field shows one.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
@@ -208,7 +208,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // A change in the message of a pause is written, because that message says when the pause ends.
+      // Write the status when the message of a pause changes, because that message says when the pause ends. The same
+      // goes for reasons with several causes, which only the message tells apart.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];
@@ -230,7 +231,7 @@ const OUTCOMES = {
   Failed: 'Failed',
 } as const;
 
-/** Entry of an ended recovery for the history; undefined when it had not really started. */
+/** The history entry for a recovery that has ended; undefined if the recovery had not really started. */
 export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryEntry | undefined {
   const { intent, donor, result, startedAtMs } = task;
   if (result === undefined || result.kind === 'Overtaken') return undefined;
@@ -289,8 +290,8 @@ export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }
 }
 
 /**
- * Whether a newly read status still shows this recovery. Another operator that believes it is the leader writes its own
- * recovery there, or removes it when it has finished.
+ * Whether a newly read status still shows this recovery. It may not, if another operator believes that it is the
+ * leader: that one writes its own recovery there, and removes the entry when it has finished.
  */
 export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task: RecoveryTask): boolean {
   const { recipient, startedAt } = recoveryEntry(task);

@@ -55,7 +55,7 @@ export interface Observed extends ReconcileContext {
   readonly ingested: Ingested | undefined;
 }
 
-/** The judgement of an observation, and all that should be done about it. */
+/** What the plan step has concluded from the reads, and the actions that follow. */
 export interface Decision {
   readonly input: PlanInput;
   readonly planned: Planned;
@@ -80,9 +80,9 @@ export interface Rescuing {
    * one restart serves them all.
    */
   readonly stage?: 'Preparing' | 'Running';
-  /** The member whose planned restart the rescue waits for. */
+  /** The member whose pod is being restarted for the rescue. */
   readonly restarting?: SafekeeperId | undefined;
-  /** The seed for the safekeeper that is to be restarted. */
+  /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
   /** The members that may get `seed` in any order. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
@@ -90,7 +90,9 @@ export interface Rescuing {
   readonly baseline?: Baseline | undefined;
   /** Why the timeline was given up, if it was. */
   readonly retired?: string | undefined;
-  /** The annotation's value that has just begun the rescue, or was found to be invalid. */
+  /**
+   * The value of the annotation `safekeeper.dev/rescue`, if it has just begun the rescue or was found to be invalid.
+   */
   readonly handled?: string | undefined;
 }
 

@@ -55,9 +55,9 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the first scan of its cluster will enqueue the object. Leaving it to the scan saves one reconcile for each
-   * object when the operator starts. If the scan takes long, the objects are enqueued earlier, so that their statuses
-   * say what they wait for.
+   * Whether the object can be left to the first scan of its cluster, which will enqueue it. That saves one reconcile
+   * for each object when the operator starts. If the scan takes long, the objects are enqueued earlier, so that their
+   * statuses say what they wait for.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
@@ -101,14 +101,14 @@ export class UnmanagedObjects {
           remedy: 'DeleteObject',
         };
       }
-      // Remove the object that the operator created, because a person's object has taken over.
+      // A person has created an object for the same timeline, so remove the one that the operator created.
       if (entry?.kind === 'Usable' && leading.status?.replicas !== undefined)
         await inventory.remove(object, entry.cluster, signal);
       return BLOCKED_RECHECK_MS;
     }
     if (entry?.kind === 'Unusable')
       return problem(entry.reason, `SafekeeperCluster ${spec.value.clusterName}: ${entry.message}`);
-    // Wait for the garbage collector, which deletes an owned object with its cluster. That is no reason for an alarm.
+    // If the cluster is gone and owns this object, raise no alarm: the garbage collector is about to delete the object.
     const isOwned = object.metadata.ownerReferences?.some(
       ({ kind, name }) => kind === CLUSTER_NAMES.kind && name === spec.value.clusterName,
     );
@@ -128,8 +128,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // Advise deleting the objects that the operator created by hand: backup tools restore objects without their owners,
-    // so the garbage collector leaves them.
+    // If the operator created the object, advise a person to delete all such objects. Backup tools restore objects
+    // without their owners, so the garbage collector leaves them.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all objects that its inventory made'),

@@ -29,7 +29,7 @@ export type Readiness =
   | { readonly kind: 'Ready'; readonly credentials: Credentials; readonly problem: undefined }
   /** The referenced Secrets or ConfigMaps are unusable now. Their last usable content stays in use. */
   | { readonly kind: 'Outdated'; readonly credentials: Credentials; readonly problem: CredentialProblem }
-  /** The referenced Secrets or ConfigMaps never had usable content. */
+  /** The referenced Secrets or ConfigMaps are unusable, and there is no earlier content to fall back on. */
   | { readonly kind: 'Unusable'; readonly problem: CredentialProblem };
 
 interface Applied {
@@ -38,10 +38,11 @@ interface Applied {
 }
 
 /**
- * Connections of one cluster to its safekeepers, storage controller and pageservers, with the credentials that its spec refers
- * to. Secrets and ConfigMaps are read by name at every {@link read}, on a request when they are older than
- * `limits.secretRecheckMs`, and at once after a refusal. They are not watched, because that would need permission to
- * list all Secrets. A new token is used from the next request on, and new TLS material opens new connections.
+ * Connections of one cluster to its safekeepers, storage controller and pageservers, with the credentials that its spec
+ * refers to. The Secrets and ConfigMaps are read by name: at every {@link read}, before a request if the last read is
+ * older than `limits.secretRecheckMs`, and at once after a server has refused the credentials. They are not watched,
+ * because that would need permission to list all Secrets. A new token is used from the next request on, and new TLS
+ * material opens new connections.
  */
 export class ClusterConnection implements AsyncDisposable {
   readonly safekeepers: HttpSender;
@@ -102,7 +103,8 @@ export class ClusterConnection implements AsyncDisposable {
     this.toSafekeepers.renew({
       ...tls,
       token: this.tokenSource((current) => current.token),
-      // A pull occupies one of the recipient's connections, and others must be left for status requests.
+      // Allow extra connections for pulls: each pull occupies one connection to its recipient, and status requests must
+      // still get through.
       connectionsPerHostMax: PROBE_CONNECTIONS + settings.recovery.maxPerRecipient,
       ...(serverName === undefined ? {} : { serverName }),
       lookup: this.addresses.lookup,
@@ -116,7 +118,7 @@ export class ClusterConnection implements AsyncDisposable {
     this.toPageservers.renew({ ...controller, token: this.tokenSource((current) => current.pageserverToken) });
   }
 
-  /** Aborted by {@link close}. */
+  /** A signal that {@link close} aborts. */
   get closed(): AbortSignal {
     return this.closing.signal;
   }
@@ -136,8 +138,8 @@ export class ClusterConnection implements AsyncDisposable {
   }
 
   /**
-   * Returns the last known token without waiting for the API server, which may be away for hours. Only a request whose
-   * token was refused waits for a new read.
+   * Returns the last known token without waiting for the API server, which may be down for hours. Only a request whose
+   * token was refused waits until the Secret was read again.
    */
   private tokenSource(select: (credentials: Credentials) => string | undefined): TokenSource {
     const token = () => (this.applied === undefined ? undefined : select(this.applied.credentials));
@@ -193,7 +195,7 @@ function referenceKey({ tokenSecretRef, tls, storageController, pageservers }: C
   return JSON.stringify([tokenSecretRef, tls, storageController?.tokenSecretRef, pageservers?.tokenSecretRef]);
 }
 
-/** All settings whose change requires new connections. */
+/** A key of all settings whose change requires new connections. */
 function poolKey({ settings, credentials }: Applied): string {
   return JSON.stringify([credentials.tls, settings.tls?.serverName, settings.recovery.maxPerRecipient]);
 }

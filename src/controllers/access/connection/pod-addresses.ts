@@ -44,9 +44,10 @@ export async function listNamedPods(
 }
 
 /**
- * Resolves the host names of pods. DNS servers cache a response for up to half a minute, so the name of a replaced pod
- * has its old address for that long. Once DNS has returned the same address as the API server for a name, the API
- * server is used for it. Other names, for example of a load balancer, are left to DNS.
+ * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a
+ * minute, so after a pod was replaced, DNS returns its old address for that long. A name is resolved from the API
+ * server once DNS and the API server have agreed on its address. Other names, for example of a load balancer, are left
+ * to DNS.
  */
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();

@@ -15,7 +15,10 @@ import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
 export interface SafekeeperHandle extends SafekeeperAccess {
   /** The address at which the other safekeepers reach this one. */
   readonly peerUrl: string;
-  /** A client for `peerUrl`, if that differs from `url`. The operator may be unable to reach that address. */
+  /**
+   * A client for `peerUrl`, if that differs from `url`. It is only for checks, because the operator may be unable to
+   * reach that address.
+   */
   readonly peerClient: SafekeeperClient | undefined;
   /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;
@@ -23,7 +26,7 @@ export interface SafekeeperHandle extends SafekeeperAccess {
   readonly space: DiskSpace;
   /** When the safekeeper's current process started. */
   readonly process: SharedReading<ProcessStart | 'NotOffered'>;
-  /** Whether there is no address, so that every request fails as `Unreachable`. */
+  /** Whether the safekeeper has no address, so that every request fails as `Unreachable`. */
   readonly isAbsent: boolean;
 }
 
@@ -60,7 +63,7 @@ async function readUsage(client: SafekeeperClient, signal: AbortSignal) {
   return usage === undefined ? undefined : { capacityBytes: usage.capacityBytes, usedBytes: usage.usageBytes };
 }
 
-/** Start of the safekeeper's process; undefined when it does not say. Never throws. */
+/** When the safekeeper's process started; undefined if it does not say. Never throws. */
 export async function readProcess(
   safekeeper: Pick<SafekeeperHandle, 'process'> | undefined,
   signal: AbortSignal,
@@ -70,8 +73,8 @@ export async function readProcess(
 }
 
 /**
- * How long to wait for a response from a replaced safekeeper. It is short, because normally none comes, and each copy
- * waits for it.
+ * How long to wait for a response from a replaced safekeeper. The timeout is short, because normally no response comes,
+ * and each copy has to wait that long.
  */
 const PRESENCE_TIMEOUT_MS = 1_000;
 

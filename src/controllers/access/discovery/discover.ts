@@ -39,7 +39,10 @@ export class PodSearch {
   private readonly directory: PodDirectory;
   /** The last list of pods; undefined before the first. */
   pods: readonly SafekeeperPod[] | undefined;
-  /** Why the last search had to use an earlier list of pods, if a person has to solve that. */
+  /**
+   * Set if the last search could not list the pods, for a reason that a person has to solve. That search used the
+   * previous list.
+   */
   problem: string | undefined;
 
   constructor(settings: PodDiscovery, known: ReadonlyMap<SafekeeperId, Place | undefined>, options: PodSearchOptions) {
@@ -101,8 +104,8 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * The safekeepers that the previous operator process found. After a change of the spec their ids stay valid, unless the
- * selector now excludes their pods. Throws when the API server is unreachable.
+ * The safekeepers that the previous operator process found. If the spec has changed since, only their ids are kept, and
+ * only if the new selector still matches their pods. Throws when the API server is unreachable.
  */
 export async function foundBefore(
   client: Pick<KubeClient, 'list'>,
@@ -114,8 +117,8 @@ export async function foundBefore(
   const { observedGeneration, protection, internal } = object.status ?? {};
   const placed = valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
   if (observedGeneration === generation && placed.size > 0) return placed;
-  // If the last spec was unusable, the status lists no safekeepers. Use what the protection controller has stored
-  // instead.
+  // If the previous spec was unusable, the status lists no safekeepers. Take them from the protection controller's part
+  // of the status instead.
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
   for (const [id, name] of placed.size > 0 ? valuesInStatus(object, ({ pod }) => pod) : podsOfIdentities(object)) {
@@ -193,8 +196,9 @@ function hasAddress({ metadata, spec, status }: Pod): boolean {
 const NONE: ReadonlySet<SafekeeperId> = new Set();
 
 /**
- * Safekeepers that a person has taken out of the cluster by another selector: their pods are still there, but do not match
- * any more. A safekeeper whose pod is gone may return, and stays. Throws when the API server is unreachable.
+ * The safekeepers that a person has taken out of the cluster by changing the selector: their pods are still there, but
+ * no longer match. A safekeeper whose pod is gone is not among them, because it may return. Throws when the API server
+ * is unreachable.
  */
 export async function findExcluded(
   client: Pick<KubeClient, 'list'>,

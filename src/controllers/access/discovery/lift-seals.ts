@@ -4,8 +4,8 @@ import type { Action } from '../../../domain/advice.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /**
- * The command that lifts seals in a pod. It removes only the seal's file and the directory that is then empty, so it
- * cannot harm a replica.
+ * The command that removes seals in a pod without a copy (*lifts* them). It deletes only each seal's file and the
+ * directory that is then empty, so it cannot harm a replica.
  */
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
   if (sealsAt === undefined) return undefined;

@@ -2,8 +2,8 @@ import { podMarks } from '../../../api/protection.ts';
 import { restoreState } from '../../../protection/pods/layout.ts';
 import type { Pod } from '../../../protection/pods/pod.ts';
 
-// Seals that a person has lifted. A safekeeper's API does not show that, so the command that lifts a seal also
-// annotates the pod.
+// Tracks seals that a person has removed by hand (*lifted*). A safekeeper's API does not show that, so the command that
+// lifts a seal also annotates the pod.
 
 export interface Lifted {
   /**

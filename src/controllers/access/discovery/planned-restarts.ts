@@ -6,7 +6,7 @@ const RESTART_MS = 120_000;
 
 interface Planned {
   readonly id: SafekeeperId;
-  /** UID of the pod that is being removed. */
+  /** UID of the pod that is being restarted. */
   readonly uid: string;
   readonly isDue: () => boolean;
   isBack: boolean;
@@ -14,7 +14,7 @@ interface Planned {
 
 /**
  * Tracks the last planned restart: one that began with a turn (the operator's permission for a pod to stop) or an
- * eviction. It affects only what people are told, never a decision.
+ * eviction. This affects only statuses and events, never a decision.
  */
 export class PlannedRestarts {
   private last: Planned | undefined;
@@ -25,8 +25,8 @@ export class PlannedRestarts {
   }
 
   /**
-   * Like `current`, but only until the new pod has been ready once. If the safekeeper is absent again after that, it is
-   * not planned.
+   * Like `current`, but only until the new pod has been ready once. A later absence of that safekeeper does not count
+   * as planned.
    */
   get away(): SafekeeperId | undefined {
     return this.last?.isBack === false ? this.current : undefined;

@@ -8,17 +8,21 @@ import type { SafekeeperPod } from './pods.ts';
 import { toSafekeeperId } from '../../../api/fields.ts';
 import type { PodTrouble } from '../../../kube/pod-trouble.ts';
 
-/** Where a safekeeper was last found. */
+/** The address and the pod at which a safekeeper was last found. */
 export interface Place {
   readonly url: string;
-  /** Undefined if the place comes from a status that has no UID, or if two pods claim the safekeeper's id. */
+  /**
+   * The pod's UID. Undefined if the address comes from a status without UIDs, or if two pods claim the safekeeper's id.
+   */
   readonly podUid: string | undefined;
 }
 
 /** A safekeeper found by its pod. */
 export interface FoundSafekeeper extends Place {
   readonly id: SafekeeperId;
-  /** No pod has this id now. The old address must not be used, because it may belong to another safekeeper. */
+  /**
+   * Whether no pod has this id now. The old address must then not be used, because it may belong to another safekeeper.
+   */
   readonly isGone: boolean;
   /** Why the pod at this address has no running safekeeper, if that is known. */
   readonly trouble: string | undefined;
@@ -32,9 +36,12 @@ interface SilentPod extends PodTrouble {
 /** Result of a search for pods. */
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
-  /** Ids that must not be used, and why ("Verified ids" in docs/internals/recovery.md). */
+  /**
+   * Safekeeper ids that must not be used because more than one address may have them, each with the reason ("Verified
+   * ids" in docs/internals/recovery.md).
+   */
   readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
-  /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
+  /** Pods that have not reported an id and belong to no known safekeeper, each with the reason. */
   readonly unidentified: readonly SilentPod[];
   /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
   readonly isComplete: boolean;
@@ -87,7 +94,7 @@ const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 export class PodDirectory {
   private readonly probes: PodProbes;
   private readonly homes: Map<SafekeeperId, KnownPlace>;
-  /** UIDs of the listed pods that have had an id. */
+  /** UIDs of the current pods that have reported a safekeeper id at some time. */
   private identified: ReadonlySet<string> = new Set();
   private shortfall: Shortfall | undefined;
 
@@ -102,8 +109,8 @@ export class PodDirectory {
   }
 
   /**
-   * Matches the pods with safekeepers. `mayForget` says whether one whose pod has long been gone may be dropped. Throws
-   * only if the signal is aborted.
+   * Finds out which safekeeper runs in each pod. `mayForget` says whether a safekeeper whose pod has long been gone may
+   * be dropped. Throws only if the signal is aborted.
    */
   async refresh(
     pods: readonly SafekeeperPod[],
@@ -173,7 +180,7 @@ export class PodDirectory {
   }
 
   /**
-   * Pods that were deleted before they ever responded, and are expected back. If they were ignored, one or two
+   * The pods that were deleted before they ever responded, and are expected back. If they were ignored, one or two
    * safekeepers could be mistaken for the whole cluster.
    */
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
@@ -226,7 +233,7 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The pod itself has changed its address, so no old process is left at the former one.
     if (home.podUid === pod.uid) return undefined;
-    // Another pod at the old address that claims the same id is already a conflict.
+    // If another pod at the old address reports the same id, that is already reported as a conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
     // Another pod has the old address and does not respond yet. If the old pod's UID is unknown, this may be the old
     // pod itself.

@@ -20,8 +20,8 @@ export interface PodRun {
 }
 
 /**
- * `Ended`: a run of the safekeeper's container has ended. `Ready`: a pod has become ready, or stopped being ready.
- * `Other`: rosters or findings may change. `Minor`: anything else, such as a label.
+ * How a pod has changed. `Ended`: the safekeeper's container has stopped. `Ready`: the pod has become ready, or stopped
+ * being ready. `Other`: a change that may affect rosters or findings. `Minor`: anything else, such as a label.
  */
 export type PodChange = 'Ended' | 'Ready' | 'Other' | 'Minor';
 
@@ -32,16 +32,16 @@ export interface PodWatchOptions {
 }
 
 /**
- * Remembers in which run of its container each safekeeper was last scanned, and learns from a watch when that run ends.
- * A run that has ended never comes back, so a watch that lags or is forbidden can only delay that news, and never make
- * it wrong.
+ * Notices through a watch when a safekeeper's container stops, which makes the last scan of that safekeeper out of
+ * date. For that it remembers which run of the container each scan saw. A run that has ended never comes back, so a
+ * watch that lags or is forbidden can only delay the news, and never make it wrong.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /** By pod UID, the highest restart count of a run that has ended. Infinity if the pod was deleted. */
   private readonly ended = new Map<string, number>();
-  /** The pod whose annotation holds the last turn, the operator's permission for one pod to stop. */
+  /** The pod whose annotation holds the lock that lets one pod stop at a time (the *turn*). */
   private turnKeeper: Pod | undefined;
   private watching:
     | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
@@ -51,7 +51,7 @@ export class PodWatch {
     return this.scanned.get(id);
   }
 
-  /** Says why the safekeeper's last scan is out of date, if the run that it saw has ended. */
+  /** Why the safekeeper's last scan is out of date, if its container has stopped since that scan. */
   describeEnd(id: SafekeeperId): string | undefined {
     const run = this.scanned.get(id);
     const last = this.ended.get(run?.uid ?? '') ?? -1;
@@ -127,14 +127,14 @@ export class PodWatch {
       (each) => each.type === 'DisruptionTarget' && each.status === 'True' && each.reason === 'EvictionByEvictionAPI',
     );
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
-    // If the pod was not ready before, its absence is an incident and no planned restart.
+    // If the pod was not ready before, report its absence as an incident, and not as a planned restart.
     if ((isOrdered || isEvicted === true) && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
   }
 
   private take(change: Change<Pod>): PodChange | undefined {
     const { object: pod } = change;
     const { uid = '' } = pod.metadata;
-    // A pod that no longer matches the selector is reported as deleted, too. The next scan corrects that.
+    // The watch also reports a pod as deleted if it merely stops matching the selector. The next scan corrects that.
     const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
     const isFirstSight = change.kind === 'Added' && last < Infinity;
     if (last > (this.ended.get(uid) ?? -1)) {

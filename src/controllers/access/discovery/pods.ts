@@ -24,7 +24,10 @@ export interface SafekeeperPod {
   readonly restarts?: number;
   readonly isTerminating?: boolean;
   readonly isUnready?: boolean;
-  /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
+  /**
+   * The safekeeper's id from the pod's roster. Set only while the pod's last init container, normally `restore`, is
+   * running.
+   */
   readonly waitingId?: number | undefined;
   /** The safekeeper's id, if a person has stated it in an annotation. */
   readonly statedId?: number | undefined;
@@ -34,10 +37,12 @@ export interface SafekeeperPod {
    * replica.
    */
   readonly sealed?: RestoreReport['sealed'];
-  /** The container and directory in which the pod's seals can be lifted, if it has any. */
+  /** The container and the directory in which a person can remove the pod's seals. Undefined if it has none. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   readonly lifted?: Lifted;
-  /** Set if its `restore` container can read remote storage for a rescue, or if that of the next pod could. */
+  /**
+   * Set if the pod's `restore` container can read remote storage for a rescue, or if the next pod's `restore` could.
+   */
   readonly storageReader?: PodStorageReader | undefined;
 }
 
@@ -63,7 +68,8 @@ export async function listPods(
   const pods = new Map<string, SafekeeperPod>();
   for (const pod of newestFirst) {
     const url = urlOf(pod, namespace, settings);
-    // A terminating pod may have the same address as the new pod that replaces it.
+    // Keep only the newest pod for each address, because a terminating pod may have the same address as the pod that
+    // replaces it.
     const key = url ?? pod.metadata.uid ?? pod.metadata.name;
     const { name, uid = '' } = pod.metadata;
     const ip = pod.status?.podIP;

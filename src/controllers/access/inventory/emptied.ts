@@ -37,8 +37,8 @@ export class EmptiedCluster {
     }
     // If the storage controller lists the timelines, they are known by name, and each raises an alarm of its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // The alarm ends only when as many timelines are back as were missing. Fewer may be empty ones that computes have
-    // created again.
+    // End the alarm only when as many timelines are back as were missing. If fewer are back, they may be empty ones
+    // that computes have created again.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

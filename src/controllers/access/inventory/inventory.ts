@@ -7,7 +7,10 @@ import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-han
 import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
 import type { IdConflict } from '../connection/remedies.ts';
 
-/** Result of the last scan of a safekeeper, or of the last one that it responded to. */
+/**
+ * What the last scan has found out about a safekeeper. If it did not respond, some fields are from the last scan that
+ * it did respond to.
+ */
 export interface SafekeeperView {
   readonly id: SafekeeperId;
   readonly url: string;
@@ -31,10 +34,11 @@ export interface SafekeeperView {
   readonly lastSeenMs: number | undefined;
   /** When the safekeeper's process started, if it has reported that. */
   readonly process?: ProcessStart | undefined;
-  /** Monotonic time in ms since when nothing at all has responded there. */
+  /** Monotonic time in ms since when nothing at all has responded at the safekeeper's address. */
   readonly downSinceMs?: number | undefined;
   /**
-   * Monotonic time in ms at which a scan last found it reachable after it had not been. The first scan does not set it.
+   * Monotonic time in ms at which a scan last found that the safekeeper had become reachable again. The first scan does
+   * not set it.
    */
   readonly foundAtMs?: number | undefined;
 }
@@ -71,7 +75,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** Ids that responded at a wrong address, with that address. */
+  /** Safekeeper ids that were reported at another safekeeper's address, each with that address. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -153,8 +157,8 @@ async function listTimelines(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
-  // Compare each entry with the one at the same index of the previous list. A list keeps its order until it changes,
-  // and a lookup among 100,000 names costs more than parsing one.
+  // Compare each entry with the one at the same index of the previous list, instead of looking it up. A list keeps its
+  // order until it changes, and a lookup among 100,000 names costs more than parsing the entry.
   const expected = known?.values();
   let isSame = true;
   for await (const batch of client.listTimelines(signal)) {
@@ -168,8 +172,8 @@ async function listTimelines(
 }
 
 /**
- * Compares two scans. `changed` has the safekeepers whose earlier reads are out of date, and `restarted` those of them
- * that have a new process.
+ * Compares two scans. `changed` has the safekeepers for which earlier reads of replicas are out of date, and
+ * `restarted` those of them that have a new process.
  */
 export function compareScans(
   before: Inventory,

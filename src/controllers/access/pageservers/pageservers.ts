@@ -42,7 +42,8 @@ export class Pageservers implements Disposable {
       url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
     this.directory = directory;
     this.uploads = new Uploads({ directory, controller, clock });
-    // Check each tenant that is found, because an earlier operator may have left its `checkpoint_timeout` forced.
+    // Check the `checkpoint_timeout` of each tenant that is found, because an earlier operator may have changed it for
+    // a rescue and not put it back.
     this.positions = new Positions({ ...options, directory, closed, onFound: (tenant) => this.uploads.watch(tenant) });
     void this.positions.run();
     void this.uploads.resetLeftSettings(closed);

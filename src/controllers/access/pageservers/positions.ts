@@ -35,14 +35,13 @@ export interface PageserverReading {
 interface Known extends PageserverPosition {
   readonly movedAtMs: number;
   /**
-   * Monotonic time of the first reading at which the pageserver stood at this position although the replicas had more
-   * WAL.
+   * Monotonic time of the first reading that found the pageserver at this position although the replicas had more WAL.
    */
   readonly behindSinceMs: number | undefined;
   /**
-   * Why the pageserver is assumed to have the replicas' history. `Advanced`: it has just read WAL. `Checked`: the
-   * replicas' WAL was checked at this position. `Outdated`: the replicas may have changed since, so WAL that the
-   * pageserver has read by the next reading proves nothing.
+   * Whether the pageserver is known to have the same history as the replicas. `Advanced`: yes, because it has just read
+   * WAL from them. `Checked`: yes, the replicas' WAL was checked at this position. `Outdated`: no longer, because the
+   * replicas may have changed since. Even progress at the next reading then proves nothing.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -56,7 +55,7 @@ interface TenantReading {
   readonly problem: string | undefined;
 }
 
-/** Which of a tenant's timelines branch off which, including those that are archived or not active. */
+/** The branch tree of a tenant's timelines, including timelines that are archived or not active. */
 interface Family {
   readonly ancestors: ReadonlyMap<TimelineId, BranchPoint>;
   readonly branches: ReadonlyMap<TimelineId, readonly BranchPoint[]>;
@@ -70,7 +69,10 @@ const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
-/** A reading counts as recent for this long, which is longer than a reconcile waits for an unreachable member. */
+/**
+ * A reading counts as recent for this long. That is longer than a reconcile waits for an unreachable member, so a
+ * reading does not expire during that wait.
+ */
 const RECENT_MS = 20_000;
 /**
  * A pageserver counts as behind only if it lacks more WAL than this. The commit position can lie within a record, and
@@ -87,8 +89,8 @@ export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
   /**
-   * Tenants that are being read ahead of the next sweep, each with the callbacks that wait for the result, by
-   * `tenant/timeline`.
+   * Tenants that are being read now, without waiting for the next sweep. Each has the callbacks that wait for the
+   * result, by `tenant/timeline`.
    */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
@@ -114,8 +116,8 @@ export class Positions {
   }
 
   /**
-   * Whether the previous operator's report of a stuck pageserver still holds. It does until every tenant was read. A
-   * timeline that is behind at that read counts as stuck at once.
+   * Whether to go on reporting the stuck pageserver that the previous operator process reported. True until every
+   * tenant was read once. A timeline whose pageserver is behind at that first read counts as stuck at once.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -170,8 +172,9 @@ export class Positions {
   }
 
   /**
-   * Whether the pageserver still stands at `lsn`, and the replicas' WAL was not checked there yet. If the last reading
-   * is too old to tell, this begins a new one, and calls `onStill` if that finds the same position.
+   * Whether the pageserver is still at `lsn`, and the replicas' WAL has not been checked at that position yet. If the
+   * last reading is too old to tell, this returns false and begins a new reading, which calls `onStill` if it finds the
+   * same position.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -196,8 +199,8 @@ export class Positions {
   }
 
   /**
-   * Schedules a new read of all tenants. Call it when a safekeeper may have started, because its WAL can go back only
-   * while it is stopped.
+   * Schedules a new read of all tenants. Call it when a safekeeper may have just started: its disk may have been rolled
+   * back while it was stopped.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -296,7 +299,8 @@ export class Positions {
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
     if (typeof found === 'string') {
-      // Timestamp a failed request at its end. Otherwise every timeout would already be stale.
+      // Use the time at which the request failed, not at which it began. Otherwise a request that has timed out would
+      // already be too old to count as a recent reading.
       const failed = {
         readAtMs: clock.monotonicMs(),
         timelines: before?.timelines ?? new Map(),
@@ -329,7 +333,7 @@ export class Positions {
       const key = formatTenantTimelineId({ tenantId, timelineId });
       const last = before?.timelines.get(timelineId);
       const unmoved = ifUnmoved(last, position);
-      // Compare the lowest shard, because one shard can stand still while the others go on.
+      // Use the position of the shard that is furthest behind, because one shard can be stuck while the others go on.
       const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.lowestLsn + BEHIND_BYTES;
       const { behindSinceMs = this.mayStillBeStuck ? readAtMs - STUCK_MS : readAtMs } =
         typeof last === 'object' && last.lowestLsn === position.lowestLsn ? last : {};
@@ -356,9 +360,9 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): K
 }
 
 /**
- * Whether the timeline should be compared with the pageserver again: the position has moved, the replicas may have
- * changed, or the number of branches has. A crash can take the pageserver back to the position of the last reading, so
- * that only a new branch shows that it had advanced.
+ * Whether the timeline should be compared with the pageserver again: the pageserver's position has moved, the replicas
+ * may have changed, or the number of branches has changed. Branches count because a pageserver can advance, crash, and
+ * be back at the old position before the next reading. Only a new branch then shows that it had advanced.
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;
@@ -400,7 +404,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     highestLsn: ends.reduce(maxLsn),
     uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    // Only shard 0 matters here, because a compute starts from it.
+    // Take this from shard 0 only, because a compute starts from that shard.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
     startedMs: first.startedMs,

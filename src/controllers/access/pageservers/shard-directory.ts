@@ -8,8 +8,8 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
-   * Set if the shard's pageserver no longer lists it, or does not respond. The entry is kept, because attachments with
-   * an older generation are still outdated.
+   * Set if the shard's pageserver no longer lists it, or does not respond. The entry is kept, so that an attachment of
+   * the shard with an older generation is still recognized as outdated.
    */
   readonly isGone: boolean;
   /**
@@ -69,8 +69,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Why the attachments that {@link shardsOf} returns may be outdated, if they may. Even an outdated attachment has
-   * read only committed WAL.
+   * Why the attachments that {@link shardsOf} returns may be outdated; undefined if they are current. The position of
+   * an outdated attachment is still usable, because it has read only committed WAL.
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
@@ -78,8 +78,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Forgets the attachments that are gone, except those of the `wanted` tenants. A tenant that is created again starts
-   * at generation 1, and would otherwise look outdated.
+   * Forgets the shards that no pageserver lists any more, except those of the `wanted` tenants. A tenant that is
+   * created again starts at generation 1, and would otherwise look outdated.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {

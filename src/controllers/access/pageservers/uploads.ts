@@ -10,16 +10,16 @@ import type { ShardDirectory } from './shard-directory.ts';
 export interface UploadsOptions {
   readonly directory: ShardDirectory;
   /**
-   * The storage controller, if there is one. Settings are changed through it, because it would undo a change made at a
-   * pageserver, and only it can change all shards.
+   * The storage controller, if there is one. A tenant's settings are then changed through the controller, because it
+   * would undo a change made directly at a pageserver, and only it can change all shards.
    */
   readonly controller: PageserverClient | undefined;
   readonly clock: Clock;
 }
 
 /**
- * How long a forced `checkpoint_timeout` stays after a rescue last asked for it. That is longer than the default
- * `compaction_period`, so that the upload has begun.
+ * How long the short `checkpoint_timeout` that forces an upload stays after a rescue last asked for it. That is longer
+ * than the default `compaction_period`, so that the upload has begun by then.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -39,7 +39,7 @@ export class Uploads {
   private readonly recent = new LRUCache<string, { readonly atMs: number; readonly done: Promise<unknown> }>({
     max: TENANTS_MAX,
   });
-  /** Tenants whose `checkpoint_timeout` may be forced, each with the time at which a rescue last asked for that. */
+  /** Tenants that may have the short `checkpoint_timeout`, each with the time at which a rescue last asked for it. */
   private readonly watched = new Map<TenantId, number>();
 
   constructor(options: UploadsOptions) {
@@ -79,7 +79,10 @@ export class Uploads {
     this.watched.set(tenant, this.options.clock.monotonicMs());
   }
 
-  /** Puts back forced settings that no rescue wants any more, until the cluster is closed. Never rejects. */
+  /**
+   * Puts the tenants' own `checkpoint_timeout` back wherever no rescue needs the short one any more. Runs until the
+   * cluster is closed, and never rejects.
+   */
   async resetLeftSettings(closed: AbortSignal): Promise<void> {
     const { clock } = this.options;
     while (!closed.aborted) {
@@ -95,8 +98,9 @@ export class Uploads {
   }
 
   /**
-   * Says whether all WAL that the pageserver has not uploaded consists of records that change no data; undefined if
-   * not. A pageserver never uploads such records. `Needed` means that a branch of the tenant begins within them.
+   * Checks whether the pageserver's only WAL that is not uploaded consists of records that change no data. A pageserver
+   * never uploads such records. Returns undefined if that is not the case, `Needed` if a branch of the tenant begins
+   * within those records, and otherwise `Droppable`.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -105,8 +109,8 @@ export class Uploads {
 
   /**
    * Attaches the tenant again, which takes each of its timelines back to its last upload. It does so only if no
-   * timeline loses data by that. Timelines for which `hasQuorum` holds are exempt, because the pageserver reads their
-   * WAL again.
+   * timeline loses data by that. Timelines for which `hasQuorum` holds lose nothing, because the pageserver reads their
+   * WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -140,7 +144,7 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // This does not arise in a sharded tenant, because shards upload such records too.
+    // A sharded tenant never has this problem, because shards also upload records that change no data.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))
@@ -149,7 +153,8 @@ export class Uploads {
     const open = await listOpen();
     if (open.length === 0 || open.some((each) => each.flushedLsn > each.uploadedLsn)) return false;
     for (const each of open) if (await shard.client.hasLayersInMemory(shard, each.timelineId, signal)) return false;
-    // Check that nothing has changed, because a layer may have been flushed from memory meanwhile.
+    // Read the positions again, and require them to be unchanged: the pageserver may have flushed a layer from memory
+    // during these checks.
     return isDeepStrictEqual(await listOpen(), open);
   }
 
