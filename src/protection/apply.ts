@@ -16,7 +16,7 @@ import { Registrar, type RegistrarOptions, type Registrations } from './new-pods
 export type ApplierOptions = ReplaceOptions & RegistrarOptions;
 
 export interface Applied {
-  /** Name of the cluster's own budget, if it has one now. */
+  /** The name of the cluster's own PodDisruptionBudget, if it has one now. */
   readonly budget: string | undefined;
   readonly hasWrittenBudget: boolean;
   /** The message with which an admission policy has refused the budget. */
@@ -33,8 +33,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Monotonic time at which a restart began to wait for fresh reads of the timelines. It stays fixed, so that the wait
-   * ends however long the reads take.
+   * Monotonic time at which a restart began to wait for fresh reads of the timelines. Reads from after this time count
+   * as fresh. The time stays fixed, so that the wait ends however long the reads take.
    */
   private readsSinceMs: number | undefined;
 
@@ -48,8 +48,8 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // An open budget (one that allows an eviction) selects pods by a label. So label the pods before it opens, and
-    // close it before a pod loses the label.
+    // Order matters here. A budget that allows an eviction (an *open* one) selects pods by a label. So label the pods
+    // before the budget opens, and close the budget before a pod loses its label.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>

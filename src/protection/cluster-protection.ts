@@ -47,8 +47,8 @@ export function ownInternal({
 }
 
 /**
- * Protects the pods of one cluster. Everything that must survive a restart of the operator is stored in the status and
- * on the pods.
+ * Protects the pods of one cluster. All state that must survive a restart of the operator is stored in the cluster's
+ * status and on the pods.
  */
 export class ClusterProtection {
   private readonly options: ClusterProtectionOptions;

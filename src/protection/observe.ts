@@ -142,8 +142,8 @@ export class Observer {
   }
 
   /**
-   * Notes the result of applying the budget. A refusal makes the dry run of the budget repeat, because the policy that
-   * refused may be newer than the last dry run.
+   * Notes the result of writing the budget. If an admission policy has refused it, the budget's dry run is repeated,
+   * because that policy may be newer than the last dry run.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -166,8 +166,8 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // While all safekeepers are up, the rosters may keep older WAL positions. That is safe, because a volume can be
-    // rolled back only while its safekeeper is down.
+    // While all safekeepers are up, leave older WAL positions in the pods' rosters, which saves writes. That is safe,
+    // because a volume can be rolled back only while its safekeeper is down.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -190,8 +190,8 @@ export class Observer {
   }
 
   /**
-   * The pods whose `restore` has responded at least once. Such a `restore` still counts as working if it is too busy to
-   * answer a later scan.
+   * The pods whose `restore` has responded at least once. Such a `restore` still counts as working even if it is too
+   * busy to answer a later scan.
    */
   private followRestores(view: ClusterView, cluster: ScannedCluster | undefined): ReadonlySet<string> {
     const hasResponded = view.pods.filter(
@@ -205,8 +205,8 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
-    // Read the pods' nodes and volumes (`Site`) before a restart. The gate waits for them, for every pod whose
-    // replacement is tried in a dry run.
+    // If a restart is near, read the pods' nodes and volumes (`Site`). The gate holds the restart back until they are
+    // read.
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
@@ -229,8 +229,8 @@ export class Observer {
   }
 
   /**
-   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for a finding's advice. They are
-   * then read often only while a person has to remove an obstacle.
+   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for the advice in findings, and are
+   * read rarely. The exception is while a person has to remove an obstacle, so that the advice ends soon afterwards.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
@@ -261,8 +261,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again when pods or the spec change. Compared with a stale workload, a new pod would look
-    // outdated, and turning the guard off would release outdated pods.
+    // Read the workloads again whenever the pods or the spec change. With a stale workload, a new pod would look
+    // outdated. And if the rollout guard were turned off, outdated pods would look current, and lose the guard's label
+    // too early.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
@@ -348,7 +349,7 @@ export function isRestartInSight(observed: Observed): boolean {
   return isAdopting || isRolling || wantedRepairs.size > 0 || openEviction(observed) !== undefined;
 }
 
-/** Whether a timeline or a finding may ask a person for a restart. */
+/** Whether the status may have to advise a person to restart a pod, because of a timeline or a finding. */
 function mayAdviseRestart(observed: Observed): boolean {
   const { status, owners, pods } = observed;
   if ((status.timelines?.blocked ?? 0) > 0) return true;

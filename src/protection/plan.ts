@@ -71,8 +71,8 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * Releases all pods from the rollout guard if its admission policy is missing. The controllers then delete pods
- * themselves, and the operator's evictions would come on top.
+ * Treats all pods as unguarded if the rollout guard's admission policy is missing. The workloads' controllers then
+ * delete pods themselves, so the operator must not evict further ones.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -90,8 +90,8 @@ function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
 }
 
 /**
- * The pod to restart, if any. A repair is stored in one reconcile, and carried out in a later one, when the budget
- * allows no eviction.
+ * The pod to restart, if any. A repair takes two reconciles: the first stores it in the status, and a later one
+ * restarts the pod, once the PodDisruptionBudget blocks all other evictions.
  */
 function planRestart(observed: Observed, { repair }: Repairs): Restart | undefined {
   const { status, mayChange } = observed;
@@ -101,8 +101,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // Restart no pod until the changed repair is stored in the status. Only then is the next repair planned. Until then
-  // its pod may look free for a rollout, although only that repair may restart it.
+  // If the repair has changed, restart no pod until that change is stored in the status, because only then is the next
+  // repair planned. Meanwhile a rollout could take a pod that only the next repair may restart.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -111,8 +111,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
 }
 
 /**
- * Deletes a pod that `restore` keeps from starting, once the webhook knows that the new pod must not get that
- * container.
+ * Plans the deletion of a pod that cannot start because of `restore`. That happens only once the status tells the
+ * webhook to leave `restore` out of the new pod.
  */
 function planTakingBack(observed: Observed): Restart | undefined {
   const { pod, safekeeper } = findStuck(observed) ?? {};

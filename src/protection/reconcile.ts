@@ -47,7 +47,7 @@ interface Entry {
   readonly closed: AbortController;
   /** Monotonic time at which the cluster's last reconcile began. */
   reconciledAtMs: number;
-  /** The least time between the start of that reconcile and one that a change triggers. */
+  /** The least time from the start of the last reconcile to the next one that a change triggers. */
   stepMs: number;
   /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
@@ -58,8 +58,8 @@ interface Entry {
 export const LEFTOVERS = objectKey({ name: 'leftovers' });
 
 /**
- * Reconciles the pods of SafekeeperClusters, independently of their scans, so that a safekeeper that hangs delays no
- * budget or roster.
+ * Reconciles the pods of SafekeeperClusters. It runs independently of the scans of safekeepers, so that a safekeeper
+ * that hangs does not delay updates of the PodDisruptionBudget or of the pods' annotations.
  */
 export class ProtectionReconciler {
   private readonly options: ProtectionOptions;
@@ -116,7 +116,8 @@ export class ProtectionReconciler {
     if (object === undefined || object.metadata.deletionTimestamp !== undefined)
       return await this.release(key, true, signal);
     if (!spec.ok || isDuplicate) return await this.release(key, false, signal);
-    // Nothing to do yet: the cluster's first status will enqueue it.
+    // Nothing to do yet. This reconcile is requested again when the cluster controller has built the cluster's first
+    // status.
     if (entry === undefined || entry.uid !== object.metadata.uid) return { kind: 'Done' };
     const status = {
       ...entry.status,
@@ -133,7 +134,7 @@ export class ProtectionReconciler {
     entry.outcome = { ...found, generation: object.metadata.generation };
     if (!semanticEqual(before, entry.outcome)) {
       enqueue.status(key);
-      // Reconcile again, because the next plan builds on this outcome.
+      // The outcome has changed, so reconcile again: the next plan builds on it.
       this.noteChange(key);
     }
     return { kind: 'RequeueAfter', delayMs: RESYNC_MS };
@@ -158,7 +159,8 @@ export class ProtectionReconciler {
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
-    // While evictions are blocked, reconcile after every scan, which may change rosters without changing the status.
+    // While evictions are blocked, reconcile after every scan. A scan may change what the pods' rosters should say,
+    // without changing the status.
     else if (entry.outcome.hold !== undefined || !semanticEqual(detailsOf(entry.status), detailsOf(status)))
       this.noteChange(key);
     entry.status = status;

@@ -64,9 +64,9 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
 }
 
 /**
- * Asks the gate once more, with the newest facts: a drain may have taken another pod before the budget closed, a node
- * may have been cordoned, and a scan may be ahead of the status. Returns the pods that may be removed, as they are
- * now. The restart's own pod is the first.
+ * Asks the gate (gate.ts) once more, with the newest facts. Since the plan was made, a drain may have evicted another
+ * pod, a node may have been cordoned, or a scan may have found something that the status does not show yet. Returns the
+ * pods that may be removed, as they are now. The restart's own pod is the first.
  */
 async function confirm(
   { client, clock }: ReplaceOptions,
@@ -75,8 +75,8 @@ async function confirm(
   { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
-  // Go on only if the repair and `withheld` are stored in the status. The webhook reads them there, and the stored
-  // repair makes two operators agree on the same pod.
+  // Go on only if the stored status has the same `repair` and `withheld` as this plan. The webhook reads them from
+  // there, and a stored repair makes two operators agree on the same pod.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
@@ -95,7 +95,8 @@ async function confirm(
   const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
   const now = { ...view, pods, owners, sites, status, nowMs };
   if (blockersOf(now, same, purpose).length > 0) return [];
-  // A rescue's restart waits until the pod's seeds are in the stored status, because the new pod gets them from there.
+  // A restart for a rescue waits until the stored status names the replicas to create (the seeds), because the new pod
+  // learns of them from there.
   const seedsOf = (identities: readonly Identity[] | undefined, each: Pod) =>
     identities?.find(({ id }) => id === idOf(now, each))?.acceptedLosses;
   const companions = companionsOf(now, wanted(), same).filter((each) => seedsOf(view.identities, each) !== undefined);

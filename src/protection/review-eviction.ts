@@ -21,7 +21,8 @@ export async function reviewEviction(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const pod = view.pods.find(({ metadata }) => metadata.name === name);
-  // Allow these evictions, because Kubernetes ignores every budget for such pods too.
+  // Allow the eviction of a pod that is gone, terminating or pending. Kubernetes ignores every budget for such pods
+  // too.
   if (pod === undefined || isTerminating(pod) || pod.status?.phase === 'Pending') return undefined;
   if (view.spec.source.kind !== 'pods' || !view.spec.source.disruptionBudget) return undefined;
   const [blocker] = blockersOf({ ...view, nowMs }, pod, 'Drain');

@@ -3,14 +3,14 @@ import { describeError, Failure } from '../base/failure.ts';
 import { isApiError } from '../kube/api-error.ts';
 import { type Finding, finding } from './findings/finding.ts';
 
-/** One reconcile. Its steps add findings. */
+/** The context of one reconcile. Its steps add their findings here. */
 export interface Round {
   readonly object: SafekeeperCluster;
   readonly findings: Finding[];
   readonly signal: AbortSignal;
 }
 
-/** A step that fails becomes a finding, and the others still run. */
+/** Runs one step of a reconcile. If the step fails, the error becomes a finding, and the other steps still run. */
 export async function attempt<Value>(
   { findings, signal }: Round,
   what: string,

@@ -7,7 +7,7 @@ import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { Blocker, LastingBlocker } from './disruptions/blocker.ts';
 
-/** The wanted repairs by safekeeper id. For a crashing safekeeper no timeline is known. */
+/** The repairs that are needed, by safekeeper id. The repair of a crashing safekeeper names no timeline. */
 export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = {
   readonly timelines: readonly string[];
@@ -42,7 +42,10 @@ export interface ScannedCluster {
   readonly isPaused: boolean;
   /** Whether any timeline's rescue is under way. */
   readonly isRescuing: () => boolean;
-  /** Reuses the scan's list of pods while the cluster is healthy. No pod is removed without a fresh list. */
+  /**
+   * Returns a function that lists the pods. While the cluster is healthy, it reuses the scan's list. Before a pod is
+   * removed, the pods are always listed afresh.
+   */
   readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];
   /** The fields `safekeepers` and `maintenance` of the status, as they would be written now. */
@@ -56,7 +59,7 @@ export interface ScannedCluster {
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /** What a restart of the safekeeper would repair, whoever does it. */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
-  /** Whether a person's decision on the timeline, given as `tenant/timeline`, is known to be under way now. */
+  /** Whether this decision of a person is known to be under way now, for the timeline given as `tenant/timeline`. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
    * Tells the timelines what will happen to their bad replicas. `refusalOfAll` says why `repair --all` would refuse.
@@ -74,8 +77,8 @@ export interface ScannedCluster {
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /**
-   * Up to `count` of the safekeeper's timelines, from index `from` and wrapping around, each with another member that
-   * has it.
+   * Up to `count` of the safekeeper's timelines, each with another member that has it. The selection begins at the
+   * index `from`, and wraps around.
    */
   readonly sharedWith: (
     id: number,

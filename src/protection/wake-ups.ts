@@ -25,5 +25,5 @@ export const STEP_MS = 2_000;
  * three reconciles.
  */
 export const RESCUE_STEP_MS = 250;
-/** The longest pause between two reconciles. So nobody has to request a reconcile for a time that is further away. */
+/** The longest pause between two reconciles. A request for a later time is therefore never needed. */
 export const RESYNC_MS = 30_000;

@@ -52,7 +52,7 @@ export class Watches {
     try {
       return await recent.get([input, revisions], FALLBACK_RECHECK_MS, call);
     } catch (error) {
-      // Do not cache the error, because no watch reports that a permission is back.
+      // Do not cache the error, because no watch would report when a missing permission is granted again.
       recent.forget();
       throw error;
     }

@@ -6,8 +6,8 @@ import { awaitedClaims } from './pods/steering.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /**
- * The webhook entries that the cluster needs. It gets none without the permission to change pods, which is the
- * administrator's consent.
+ * The webhook entries that the cluster needs. It gets none unless the operator may change its pods, because that
+ * permission is how an administrator consents to the webhook.
  */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   const { spec, mayChange, budgets, evictionWebhook, identities, nowMs } = evidence;
@@ -16,7 +16,7 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
   // Pods of replaced safekeepers must not be created without the webhook, even if their template has `restore`. Only
-  // the webhook tells that `restore` that its safekeeper must not run again.
+  // the webhook tells such a pod's `restore` that the safekeeper must not run again.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -24,15 +24,16 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
       protection?.injectRestore === true
         ? { selector, failurePolicy: protection.failurePolicy, awaitedClaims: claims }
         : undefined,
-    // Also answer evictions if the budgets cannot be read, because a foreign one may exist.
+    // Also have the webhook answer evictions if the PodDisruptionBudgets cannot be read, because somebody else's budget
+    // may be in the way of ours.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
 }
 
 /**
- * The pods whose eviction the operator's own budget would refuse now. The webhook's configuration names them, so that
- * they cannot be evicted if the operator dies.
+ * The pods whose eviction the operator's own budget would refuse now. They are named in the webhook's configuration, so
+ * that their evictions fail even while no operator responds.
  */
 function heldPods(evidence: Evidence): string[] {
   const budget = planBudget(evidence, true);

@@ -10,8 +10,9 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
-// Decides when new pods get no `restore`, because that container keeps them from starting. A pod without `restore` is
-// better than no pod, unless the spec says `failurePolicy: Fail`, or its disk may need a refill.
+// Decides when new pods get no `restore` (it is *withheld*), because that container keeps them from starting. A pod
+// without `restore` is better than no pod, unless the spec says `failurePolicy: Fail`, or the pod's disk may need a
+// refill.
 
 /** A safekeeper that the operator has evicted, and that `restore` keeps from coming back. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
@@ -42,7 +43,10 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   );
 }
 
-/** Withholds `restore` if the dry runs show that it would keep a pod from starting, before any pod has failed. */
+/**
+ * Withholds `restore` in advance, before any pod has failed, if the dry runs show that it would keep a pod from
+ * starting.
+ */
 function foresee(
   { rehearsals = [], pods }: Evidence,
   image: string,
@@ -50,8 +54,8 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Do not begin to withhold `restore` while all pods are away or starting. Only the old pods proved that the image can
-  // be pulled, and this is when the disks are most likely to need `restore`.
+  // Do not begin to withhold `restore` while all pods are gone or starting. The proof that the image can be pulled has
+  // then merely gone with the old pods, and this is when the disks are most likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -60,8 +64,8 @@ function foresee(
 }
 
 /**
- * The operator's last eviction, until its safekeeper is back. Only after such an eviction is the disk known to have
- * been intact.
+ * The operator's last eviction, as long as the evicted safekeeper is not back. `restore` is taken out of a pod only
+ * after such an eviction, because only then is the disk known to have been intact.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -85,8 +89,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // A `restore` that has run may have failed only because the disk is empty. So its failure counts only if the pod
-  // still has its old disk.
+  // If `restore` has run and failed, the cause may be an empty disk. So blame the container only if the pod still has
+  // its old disk.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
@@ -108,8 +112,9 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * How the `restore` container has failed to run. Undefined if it is working, or if it has written a report. A `restore`
- * that got that far would let an intact disk start, so it has a good reason to hold the pod back.
+ * How the `restore` container has failed to run. Undefined if it is still working, or if it has written a report. A
+ * `restore` that can write a report always lets an intact disk start, so if it holds the pod back, the disk is the
+ * cause.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {
@@ -119,7 +124,7 @@ function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | unde
   if (parseRestoreReport(ended?.message ?? '') !== undefined) return undefined;
   if (ended !== undefined)
     return ended.exitCode === 0 ? undefined : `it exited with code ${ended.exitCode} (${ended.reason ?? 'Error'})`;
-  // `restore` serves no TLS, so it can respond only over HTTP.
+  // `restore` serves no TLS, so expect a response from it only if the cluster uses plain HTTP.
   const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
   const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
   if (running !== undefined) return isSilent ? 'it neither ended nor responded' : undefined;

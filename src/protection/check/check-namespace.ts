@@ -46,7 +46,7 @@ export interface Checked {
   readonly findings: readonly StoredFinding[];
   /** What was checked and is in order. */
   readonly passed?: readonly string[];
-  /** What is worth knowing, but does not keep a disk from healing. */
+  /** Remarks that are worth knowing, about things that do not keep a disk from healing. */
   readonly notes?: readonly string[];
   /** The manifests that a person has to apply. */
   readonly manifests: readonly object[];
@@ -113,8 +113,8 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether the manifests fix the finding. This also searches the text of the fix, because a status from an earlier
-  // release shows it in no other way.
+  // Whether applying the manifests that `check` prints would fix the finding. For some reasons only the text of the fix
+  // shows that, because the status may be from an earlier release.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

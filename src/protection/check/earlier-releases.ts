@@ -3,8 +3,8 @@ import { CONTAINER_REVISION } from '../../api/roster.ts';
 import { findRestore, restoreReport, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// Recognizes what is left of earlier releases. An upgrade of the operator changes neither the safekeepers' pods, nor
-// their templates, nor the permissions in their namespace.
+// Recognizes what earlier releases have left behind. An upgrade of the operator does not change the safekeepers' pods,
+// their templates, or the permissions in their namespace.
 
 /**
  * These patterns match the text of findings. The status may be from another release, in which only the text tells these
@@ -26,7 +26,10 @@ export function awaitsProof({ reason, message, fix }: StoredFinding, pods: reado
   return reports.some((each) => each?.revision === undefined) && reports.every((each) => each?.proof === undefined);
 }
 
-/** Whether the pod's `restore` container is of an earlier release. Without its report, only the image can tell. */
+/**
+ * Whether the pod's `restore` container is of an earlier release. The container's report says so; without a report, the
+ * image is compared with the operator's.
+ */
 export function isOutdated(pod: Pod, operatorImage: string): boolean {
   const report = restoreReport(pod);
   if (report !== undefined) return (report.revision ?? 0) < CONTAINER_REVISION;

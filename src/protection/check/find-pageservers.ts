@@ -39,8 +39,9 @@ function ofOneInstance(label: Label): boolean {
 }
 
 /**
- * A selector for the pageservers that leaves out some labels. If there is only one pageserver, the labels that name
- * this instance look as if all pageservers had them, but a second one would not.
+ * A selector for the pageserver pods that uses none of the labels for which `isLeftOut` holds. Labels that name one
+ * instance have to be left out: with a single pageserver they seem common to all, but a second pageserver would not
+ * have them.
  */
 function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
   const stripped = all.filter(runsPageserver).map((pod) => {
@@ -72,8 +73,8 @@ export function describeUnnamed(name: string, namespace: string, found: Pageserv
 }
 
 /**
- * The note for a spec whose selector matches only one pageserver pod, as `check` of release 0.1.1 proposed; otherwise
- * undefined.
+ * A warning if `spec.pageservers` can only ever select one pod; otherwise undefined. `check` of release 0.1.1 proposed
+ * such selectors.
  */
 export function describePinned({ name, namespace, spec }: ClusterView): string | undefined {
   const pinning = Object.entries(spec.pageservers?.pods?.selector.matchLabels ?? {}).filter(ofOnePod);

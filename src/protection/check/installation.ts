@@ -84,8 +84,8 @@ export function permissionsFor({ name, account, guard, release }: Installation, 
         ]),
   ];
   if (release === undefined) return manifests;
-  // The chart has the same objects. With these labels and annotations Helm adopts them, instead of refusing the
-  // upgrade.
+  // The Helm chart has objects with the same names. These labels and annotations make Helm adopt the objects, instead
+  // of refusing a later upgrade.
   return manifests.map(({ apiVersion, kind, metadata, ...rest }: Manifest) => {
     const labels = { ...metadata.labels, 'app.kubernetes.io/managed-by': 'Helm' };
     return { apiVersion, kind, metadata: { ...metadata, labels, annotations: release }, ...rest };

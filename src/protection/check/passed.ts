@@ -6,7 +6,8 @@ import { findRestore } from '../pods/layout.ts';
 
 /**
  * Lines that say what was checked and is in order. `findings` must include those that the spec accepts or would
- * resolve. The lack of a finding is no proof, so a line is printed only if its check could read what it needs.
+ * resolve. A line is printed only if its check could read what it needs, because otherwise the lack of a finding proves
+ * nothing.
  */
 export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;

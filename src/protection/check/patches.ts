@@ -105,7 +105,7 @@ function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   if (container === undefined || access === undefined) return [];
   const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
   const wanted = withStorageAccess(container, access);
-  // Compare with empty values filled in, because the API server drops them.
+  // Fill in empty values before comparing, because the API server drops them.
   const stored = (list: readonly object[] = []) => list.map((each) => ({ value: '', ...each }));
   const changes = (['env', 'envFrom', 'volumeMounts'] as const)
     .filter((field) => !semanticEqual(stored(container[field]), stored(wanted[field])))
@@ -127,9 +127,9 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
 }
 
 /**
- * The patch that updates the image of the `restore` container. Its flags can stay, because released flags keep working.
- * A container with the user's own command is left alone unless it runs our image, because that command may need the
- * user's image.
+ * The patch that updates the image of the `restore` container. The container's flags can stay, because released flags
+ * keep working. A container with the user's own command is left alone unless it runs our image, because that command
+ * may need the user's image.
  */
 function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });

@@ -76,7 +76,8 @@ async function forRegistry(client: KubeClient, evidence: Evidence, signal: Abort
 }
 
 /**
- * With fewer than three nodes or zones, accepts the findings about spreading, because no placement could resolve them.
+ * If Kubernetes has fewer than three nodes or zones, proposes to accept `MajorityOnOneNode` or `MajorityInOneZone`,
+ * because no placement of the pods could avoid them.
  */
 async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
   const nodes = (await listIfPossible(client, NODES, undefined, signal)) ?? [];

@@ -23,8 +23,8 @@ export function planAdoption(view: RolloutView): Restart | undefined {
     ),
   );
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
-  // A pod without a node and without `restore` was created while the webhook was down. Delete it, because it may be
-  // waiting for a volume that is gone, and would then start on an empty one.
+  // Delete a pod that has neither a node nor `restore`: it was created while the webhook was down. It may be waiting
+  // for a volume that is gone, and would later start on an empty one.
   const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
   if (unstarted !== undefined)
     return gated(view, {

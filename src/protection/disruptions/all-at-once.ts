@@ -6,8 +6,8 @@ import type { Objection } from './blocker.ts';
 import type { RolloutStates } from './rollout-state.ts';
 import type { SuccessorView } from './successor-rules.ts';
 
-// Rules of the gate (gate.ts) that apply only when all pods are restarted at once. No pod then keeps running, and none
-// shows first whether new pods work.
+// Rules of the gate (gate.ts) that apply only when all pods are restarted at once. They are stricter, because no
+// safekeeper keeps running then, and no pod is restarted first as a trial.
 
 /** Why the new pod might differ from this one, or not be created at all. */
 export function whyNotSameAgain(
@@ -33,8 +33,9 @@ export function whyNotSameAgain(
 }
 
 /**
- * Why the pod's node may be dead, so that the pod might not come back. If the safekeeper does not respond, its kubelet
- * must be known to work. A pod that Kubernetes still calls ready is no proof: its node may have just died.
+ * Why the pod's node may be dead, so that the pod might not come back. If the safekeeper does not respond, the restart
+ * needs evidence that its kubelet works. That Kubernetes still calls the pod ready is not enough, because the node may
+ * have just died.
  */
 export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
   if (pod.spec.nodeName === undefined) return 'it has no node';

@@ -40,7 +40,10 @@ export interface LastingBlocker extends Objection {
   readonly isPassing: false;
 }
 
-/** A blocker that ends by itself, or that ends with an incident for which the status gives separate advice. */
+/**
+ * A blocker without advice. Either it ends by itself, or its cause is an incident for which the status gives advice
+ * elsewhere.
+ */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;
   readonly advice?: undefined;

@@ -12,9 +12,9 @@ export interface BudgetPlan {
 
 /**
  * Plans the PodDisruptionBudget of a cluster's pods. `mayLabel` says that verified pods get their label before it is
- * applied. An open budget allows one eviction, and counts only verified pods. So a pod that comes back ready but empty
- * blocks further evictions, even while the operator is down. A closed budget allows none, and selects all pods, because
- * an unverified one may have the only copy of some WAL.
+ * applied. A pod is *verified* if it has all its replicas. An *open* budget allows one eviction, and counts only
+ * verified pods. So a pod that comes back ready but empty blocks further evictions, even while the operator is down. A
+ * closed budget allows none, and selects all pods, because an unverified one may have the only copy of some WAL.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;
@@ -45,8 +45,8 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 }
 
 /**
- * The number of the cluster's pods, including those that are missing now. A closed budget uses it as `minAvailable`:
- * with a lower value, it would allow an eviction as soon as a missing pod returns.
+ * The number of the cluster's pods, including those that are missing now. A budget that is to allow no eviction uses
+ * this as `minAvailable`. With a lower value, it would allow an eviction as soon as a missing pod returns.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

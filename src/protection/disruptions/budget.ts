@@ -22,7 +22,7 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
   namespaced: true,
 };
 
-/** The cluster's own budget, and others that select its pods or have its name. */
+/** The cluster's own PodDisruptionBudget, and other budgets that select its pods or have the same name. */
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;
   readonly foreign: readonly PodDisruptionBudget[];

@@ -8,15 +8,18 @@ import { RESCUING } from './repair-plan.ts';
 /** The image of `restore` in the pod that would replace this one; undefined while that is not known. */
 export type NextImage = (pod: Pod) => string | undefined;
 
-/** The failure of the pod's `restore` container. Undefined if the next pod has another image, which may not fail. */
+/**
+ * Why the pod's `restore` container has failed. Undefined if the next pod has another image, because that one may not
+ * fail.
+ */
 export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | undefined {
   const image = findRestore(pod)?.image;
   return (nextImage(pod) ?? image) === image ? restoreReport(pod)?.failure : undefined;
 }
 
 /**
- * Leaves out repairs whose `restore` would only fail in the same way again. A rescue's restarts are kept, because they
- * create a seed instead of making a copy.
+ * Leaves out repairs in which `restore` would only fail in the same way again. Restarts for a rescue are kept, because
+ * `restore` then creates a new, empty replica instead of repeating the copy that failed.
  */
 export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
   const isFutile = (id: number, names: readonly string[]) =>

@@ -32,7 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /**
-   * The operator restarts a pod at the same time as one that a rescue restarts. None of the pod's timelines can commit.
+   * The operator restarts a pod at the same time as another one that a rescue restarts. This is done only if none of
+   * the pod's timelines can commit anyway.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -40,8 +41,8 @@ export type Purpose =
   /** The command `repair`, and all advice to restart a pod. */
   | 'Request'
   /**
-   * The operator deletes a pod that does not serve, because the new pod will differ: it is updated, or has no
-   * `restore`.
+   * The operator deletes a pod whose safekeeper is not serving, because the new pod may work: it has a newer template,
+   * or no `restore`.
    */
   | 'Revive'
   | 'NewVolume'
@@ -49,7 +50,7 @@ export type Purpose =
   | 'GiveUpDisk'
   | 'Drain';
 
-/** What the rules know. A field is absent if it was not read. */
+/** The facts on which the gate's rules decide. A field is absent if it was not read. */
 export interface GateView extends SuccessorView {
   readonly nowMs: number;
   readonly rolloutStates?: RolloutStates;
@@ -71,8 +72,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * Purposes for which a person or other code chooses when the pod is removed. If the operator decides on a new volume,
- * new-disk-plan.ts has the limits.
+ * Purposes for which the time of the removal is chosen elsewhere: by a person, by a drain, or for a new volume by
+ * new-disk-plan.ts.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes for which the pod is meant to leave its node, or is not running there anyway. */
@@ -80,8 +81,8 @@ const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** Purposes that do not need `restore` in the new pod. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * Purposes that go ahead even if it is merely unproven that the new pod will work. Such a doubt does block `Adopt`,
- * because skipping that loses nothing, and `RestartAll`, which leaves no safekeeper running.
+ * Purposes that go ahead although it is not proven that the new pod will work. Without that proof only two purposes are
+ * blocked: `Adopt`, because skipping it loses nothing, and `RestartAll`, because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */
@@ -140,8 +141,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // This rule applies only to drains. For the other purposes, the rule `Needed` asks whether this particular pod is
-    // needed.
+    // This rule applies only to drains, which may take any pod. For the other purposes, the rule `Needed` asks whether
+    // this particular pod is needed.
     except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
@@ -191,7 +192,8 @@ function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection
   if (spec.protection?.injectRestore !== true)
     return { message: 'spec.protection.injectRestore is off', advice: INJECT_RESTORE };
   if (mayChange === false) return { message: 'it has no permission to change pods', advice: CHECK };
-  // Without the budget and the webhook, nothing keeps a drain from evicting a second pod meanwhile.
+  // The operator needs either its budget or its webhook. Otherwise nothing keeps a drain from evicting a second pod
+  // during the restart.
   if (evictionWebhook?.kind === 'Unavailable')
     return { message: 'neither its PodDisruptionBudget nor its webhook holds drains back', advice: CHECK };
   const hasBudget = spec.source.kind === 'pods' && spec.source.disruptionBudget;

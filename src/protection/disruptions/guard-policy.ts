@@ -67,9 +67,9 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 
 /**
  * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to
- * the operator's account, and to any other account with the same role. Such accounts are recognized by a permission for
- * an impossible object name, which anybody who deploys the operator can grant. The API server's cost limit allows two
- * permission checks in an expression, and refuses the pod at a third.
+ * the operator's service account, and to any other account with the same role. The policy recognizes that role by a
+ * permission for an object name that cannot exist, so that anybody who deploys the operator can grant it. An expression
+ * must not check more than two permissions: a third exceeds the API server's cost limit, and the pod is refused.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";

@@ -4,7 +4,9 @@ import { type ClusterView, idOf, isVerified, podAfter } from '../pods/cluster-vi
 import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 
-/** The history of pod events, with the results that have become known since. */
+/**
+ * The history of pod events from the status, with the result of each restart filled in as far as it is known by now.
+ */
 export function withResults(view: ClusterView): PodEvent[] {
   const { history = [] } = view.status.protection ?? {};
   return history.map((event, index) => {
@@ -32,7 +34,8 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
 }
 
 /**
- * Whether this pod's repair is still under way. Until it ends, the safekeeper's backoff belongs to an earlier repair.
+ * Whether this pod's repair is still under way. Until it ends, the result stored in the safekeeper's backoff is that of
+ * an earlier repair.
  */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;

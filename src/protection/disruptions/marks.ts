@@ -13,8 +13,8 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A verified pod keeps its label as long as its process runs. If a
- * problem appears meanwhile, the budget blocks evictions instead.
+ * The labels and annotations that a pod should have. A pod keeps the label `verified` as long as its safekeeper's
+ * process runs, even if a problem appears. In that case the PodDisruptionBudget is changed to block evictions.
  */
 export function marksFor(
   view: ClusterView,
@@ -63,8 +63,8 @@ export async function mark(
 }
 
 /**
- * Removes a cluster's labels from all pods but `kept`. The roster annotation stays, because the pods still have their
- * `restore` container.
+ * Removes a cluster's labels from all pods except those in `kept`. The roster annotation stays, because the pods still
+ * have the `restore` container that reads it.
  */
 export async function releasePods(
   client: Pick<KubeClient, 'list' | 'mergePatch'>,

@@ -17,8 +17,8 @@ import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
 // Rules for the gate and the PodDisruptionBudget: can the other safekeepers do without this one? `status.maintenance`
-// says what the timelines need, but is valid only for the safekeeper processes that it was read from. If the answer is
-// unknown, the pod stays.
+// says what the timelines need, but is out of date as soon as a safekeeper restarts. If the answer is unknown, the pod
+// stays.
 
 /** Why the pod has to stay, as a message; undefined if it may be removed. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
@@ -31,8 +31,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   const lacksQuorum =
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum) return 'timelines have no majority, and its disk may have their last copy';
-  // Only a verified pod waits until the others are verified too. A safekeeper with bad replicas must not wait for
-  // another such safekeeper, if none of its timelines depends on that one.
+  // Require the other pods to be verified only if this pod is verified itself. Otherwise two safekeepers with bad
+  // replicas would wait for each other, even if they share no timeline that needs them.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -53,8 +53,8 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
 }
 
 /**
- * Whether this disk may have the cluster's only timelines. That the peers are empty says nothing about a disk that has
- * been unreachable since before the operator was installed.
+ * Whether this safekeeper's disk may hold timelines although the operator knows of none. Empty peers do not rule that
+ * out, if this safekeeper has been unreachable since before the operator was installed.
  */
 export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;
@@ -94,13 +94,13 @@ function objection(view: ClusterView, id: number | undefined, awaitsVerification
     : `safekeeper ${unverified} has not shown all its replicas since it started`;
 }
 
-/** The needed safekeepers other than `id` that are not serving. */
+/** The safekeepers, other than `id`, that timelines depend on and that are not serving now. */
 export function absentIds(view: ClusterView, id: number | undefined): number[] {
   return othersWithout(view, id, (pod) => isServing(view, pod));
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  // A safekeeper that was declared gone still counts as needed while the operator is restarting it.
+  // Count the safekeeper that the operator is restarting as needed, even if a person has declared it gone.
   const repair = view.status.protection?.repair;
   const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
   return [...new Set([...neededIds(view), ...restarted])].filter(

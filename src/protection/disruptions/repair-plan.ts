@@ -25,18 +25,21 @@ const GONE_AGAIN_MS = 2 * 60_000;
 /** Like `GONE_AGAIN_MS`, but while the pod's `restore` container responds, because it may be copying. */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
-/** A rescue that replays remote WAL restarts one safekeeper this many times. */
+/**
+ * A rescue may restart one safekeeper this many times without a backoff, because it needs that many to replay WAL from
+ * remote storage.
+ */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /**
- * Causes for which no file is known to be bad, so that a restart is a guess. A guess that has not helped is not
- * repeated.
+ * Causes of a repair in which no file is known to be bad, so that the restart is only a guess. If such a restart has
+ * not helped, it is not repeated.
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After this many restarts on a guess have not helped, the backoff applies to the whole safekeeper, whichever timeline
- * shows the problem.
+ * After this many guessed restarts (see `GUESSES`) have not helped, the backoff applies to the whole safekeeper,
+ * whichever timeline shows the problem.
  */
 const GUESSES_MAX = 2;
 
@@ -44,7 +47,8 @@ export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
 
 /**
  * The cluster's current repair and the results of earlier ones, as the status should store them now. There is one
- * repair at a time. `wanted` has the safekeepers that need a restart, and that their timelines can do without.
+ * repair at a time. `wanted` has the safekeepers that need a restart, and that can stop without harm to their
+ * timelines.
  */
 // oxlint-disable-next-line complexity
 export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
@@ -70,7 +74,7 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // Store no backoff if other safekeepers were away, because `restore` then had no witnesses to copy from.
+    // Do not delay the next attempt if other safekeepers were down, because `restore` then had no peers to copy from.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -113,7 +117,7 @@ function isSameGuess(backoff: RepairBackoff, cause: string): boolean {
   return GUESSES.has(cause) && backoff.cause === cause && backoff.result !== 'Succeeded';
 }
 
-/** Whether the backoff applies to this problem. */
+/** Whether the backoff is from a repair of this same problem. */
 export function isSameTrouble(backoff: RepairBackoff, { timelines: names, cause }: Trouble): boolean {
   const { timelines, restarts } = backoff;
   if (isSameGuess(backoff, cause) && restarts >= GUESSES_MAX) return true;
@@ -133,8 +137,8 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 }
 
 /**
- * Adds the result to a backoff. A repair has succeeded once its pod is verified, and has failed if the same replicas
- * are bad again before that.
+ * Fills in the `result` of the repair that a backoff is for. The repair has succeeded once the new pod is verified (has
+ * all its replicas), and has failed if the same replicas are bad again before that.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
@@ -143,11 +147,12 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // Judge the repair only when its backoff has ended, which gives a compute time to reconnect.
+    // Call the repair `Unchanged` only when its backoff has ended, which gives a compute time to reconnect.
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // Keep the backoff although the pod looks healthy: the compute that cannot reach it may only be suspended.
+  // Keep the backoff although the pod looks healthy. The compute that could not reach this safekeeper may only be
+  // suspended, so the problem may return.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }

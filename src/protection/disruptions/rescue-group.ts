@@ -5,12 +5,13 @@ import type { WantedRepairs } from '../scanned-cluster.ts';
 import { blockersOf, type GateView } from './gate.ts';
 import { RESCUING } from './repair-plan.ts';
 
-/** A rescue's restart of a safekeeper counts as recent for this long. */
+/** After a rescue has restarted a safekeeper, that restart counts as recent for this long. */
 const RECENT_MS = 10 * 60_000;
 
 /**
- * The other pods that are deleted together with `first`, the pod that a rescue restarts. Nothing is stored about them.
- * If one is left out, for example because the operator crashes, it gets a repair of its own later.
+ * The other pods that are deleted together with `first`, the pod that a rescue restarts. The status does not store this
+ * group. If one of its pods is not deleted, for example because the operator crashes, that pod gets a repair of its own
+ * later.
  */
 export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod): Pod[] {
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];

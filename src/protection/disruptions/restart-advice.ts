@@ -5,8 +5,8 @@ import { isTerminating, type Pod } from '../pods/pod.ts';
 import { blockersOf, type GateView } from './gate.ts';
 
 /**
- * Advises, with `text`, the restart of the first of `pods` that may stop. If none may, it says what has to happen
- * first.
+ * The advice to restart the first of `pods` that may stop, worded by `text`. If none may stop, the advice says what has
+ * to happen first.
  */
 export function adviseRestart(view: GateView, pods: readonly Pod[], text: string): Advice {
   const asked = pods

@@ -4,8 +4,8 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 /** A pod that the operator wants to evict or delete. */
 export interface Restart {
   /**
-   * Pods are evicted, because the budget or the webhook then keeps the restart from coinciding with a drain. A pod that
-   * no quorum counts on is deleted instead.
+   * A pod is normally evicted, so that the budget or the webhook keeps the restart from coinciding with a drain. A pod
+   * that no quorum counts on is deleted instead.
    */
   readonly kind: 'Evict' | 'Delete';
   /** Why the pod is restarted: `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */
@@ -16,7 +16,10 @@ export interface Restart {
   readonly heldBy?: string | undefined;
 }
 
-/** Sets `heldBy` to the gate's first blocker, if there is one. Otherwise the plan's own reason stays. */
+/**
+ * Asks the gate (gate.ts) about the restart, and sets `heldBy` to its first objection. Without an objection, `heldBy`
+ * stays as it was.
+ */
 export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };
 }

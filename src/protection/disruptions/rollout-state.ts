@@ -50,9 +50,9 @@ export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: num
 }
 
 /**
- * Whether the StatefulSet would create this pod again in the old version. With an explicit `type: RollingUpdate`,
- * `rollingUpdate` gets no default. The controller then uses the old revision for as many of the lowest ordinals as
- * there are old pods.
+ * Whether the StatefulSet would create this pod again in the old version. That happens if its spec has `type:
+ * RollingUpdate` but no `rollingUpdate` block. With N old pods left, the controller then creates the N lowest ordinals
+ * from the old revision.
  */
 export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {
   const workload = owners.get(pod)?.workload;
@@ -86,8 +86,8 @@ export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replica
 }
 
 /**
- * Whether the pod gets the rollout guard's label. If the guard is turned off, outdated pods keep the label, because
- * their controllers would otherwise delete them all at once.
+ * Whether the pod gets the label by which the rollout guard protects it from its controller. If `guardRollouts` is
+ * turned off, outdated pods keep the label, because their controllers would otherwise delete them all at once.
  */
 export function needsGuard(view: ClusterView, pod: Pod, state: RolloutState | undefined): boolean {
   if (state === undefined) return isLabelled(view, pod, 'guarded');

@@ -10,7 +10,7 @@ import { claimNames, type Site } from '../proofs/site.ts';
 import type { SuccessorView } from './successor-rules.ts';
 import type { Objection } from './blocker.ts';
 
-// Rules of the gate: would the new pod get a node, and start there?
+// Rules of the gate (gate.ts): after a restart, would the new pod get a node, and start there?
 
 interface Obstacle extends Objection {
   /** False if the new pod may still find another node or volume. */
@@ -141,8 +141,8 @@ function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: S
 }
 
 /**
- * Treats a Node that has not reported yet as ready. It is created with the taint not-ready, but a pod that runs there
- * shows that it works.
+ * Treats a Node that has not reported any conditions yet as ready. Kubernetes creates every Node with the taint
+ * `not-ready`, but the pod that runs on this one shows that it works.
  */
 function unlessUnreported(node: Node): Node {
   if (node.status?.conditions !== undefined) return node;

@@ -20,7 +20,9 @@ export interface SuccessorView extends ClusterView {
   /** The nodes and volumes that each pod's replacement depends on, by the pod's UID. */
   readonly sites?: ReadonlyMap<string, Site> | undefined;
   readonly registration?: { readonly problem: string | undefined } | undefined;
-  /** The findings that the spec does not accept. Set if they are newer than those in the status. */
+  /**
+   * The cluster's findings, except those in `acceptedFindings`. Set only if they are newer than those in the status.
+   */
   readonly findings?: readonly Doubt[];
 }
 
@@ -72,8 +74,9 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
 }
 
 /**
- * Holds a restart back until a dry run of the new pod has ended, whatever its result. So restarts go on even without
- * the permission for dry runs, which is missing if only the operator's image was upgraded.
+ * Holds a restart back until a dry run of the new pod has ended. The dry run's result does not matter here, so restarts
+ * go on even if the operator may not send dry runs. That permission is missing if only the operator's image was
+ * upgraded.
  */
 export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

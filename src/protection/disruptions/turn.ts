@@ -4,13 +4,17 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 
-// The turn is a lock that lets one pod stop at a time, stored in an annotation. The operator, its webhook and `repair`
-// all take it first, because until the deletion nothing else shows that a pod is about to stop.
+// The *turn* is a lock that lets one pod stop at a time. It is stored in a pod's annotation. The operator, its webhook
+// and `repair` all take the turn before they remove a pod, because until the deletion nothing else shows that a pod is
+// about to stop.
 
-/** How long a turn is valid. Other admission webhooks may delay the pod's deletion for this long. */
+/**
+ * How long the lock stays valid. It has to outlast the pod's deletion, which other admission webhooks may delay for
+ * this long.
+ */
 const TURN_MS = 30_000;
 
-/** The UID of the pod that has the turn, if this pod's annotation holds a valid one. */
+/** The UID of the pod that may stop now, if this pod's annotation holds a turn that has not expired. */
 export function turnOn({ metadata }: Pod, nowMs: number): string | undefined {
   const [uid, at = ''] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
   return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? uid : undefined;
@@ -37,10 +41,12 @@ export async function takeTurn(
 }
 
 /**
- * Takes the turn for pods that are deleted together, and returns them as they are now; none if somebody else was
- * faster. The turn names the first of them: once that pod is terminating, the gate lets nobody else remove a pod. To
- * make this a lock, everybody writes the annotation to the same pod, the first by name, and only if that pod is
- * unchanged since it was read.
+ * Takes the turn for several pods that are deleted together. Returns the pods as they are now, or none if somebody else
+ * was faster. The turn names only the first of them. That is enough, because once that pod is terminating, the gate
+ * lets nobody else remove a pod.
+ *
+ * The annotation works as a lock because everybody writes it to the same pod, the first by name, and only if that pod
+ * is unchanged since it was read.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

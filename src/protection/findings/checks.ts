@@ -23,7 +23,7 @@ import type { Advice } from '../../domain/advice.ts';
  */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
 
-/** Why a lost disk might not be healed. The operator and `check` both use this. */
+/** Finds all reasons why a lost disk might not be healed. The operator and `check` both use this function. */
 export function runChecks(all: Evidence): Finding[] {
   const evidence = { ...all, pods: all.pods.filter((pod) => !isTerminating(pod) && !isReplaced(all, idOf(all, pod))) };
   const hasNoPods = all.spec.source.kind === 'pods' && all.pods.length === 0;
@@ -61,8 +61,8 @@ function checkPermission(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports somebody else's PodDisruptionBudget on our pods, or a policy that refuses ours. Neither matters while the
- * webhook answers evictions.
+ * Reports somebody else's PodDisruptionBudget on our pods, or an admission policy that refuses our budget. Neither is
+ * reported while the webhook holds evictions back in place of our budget.
  */
 function checkBudgets(evidence: Evidence): Finding[] {
   const { budgets, spec, evictionWebhook } = evidence;
@@ -113,8 +113,8 @@ function checkIds(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports a workload that cannot create one of its pods. If the operator was installed while that pod was missing, it
- * has never seen that safekeeper.
+ * Reports a workload that cannot create one of its pods. Nothing else would show that safekeeper as missing if the
+ * operator was installed while the pod was already gone.
  */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
@@ -166,8 +166,8 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // Ignore a safekeeper in a planned restart only if there was no finding before. So a restart makes a cluster neither
-  // lose nor gain `Protected`.
+  // Ignore a safekeeper that is down for a planned restart, but only if the cluster had no finding before. That way a
+  // restart never changes the condition `Protected`.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

@@ -6,12 +6,13 @@ import { successorOf } from '../pods/successor.ts';
 import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
-/** The first `CONTAINER_REVISION` that reads the ledger. */
+/** The first revision of the `restore` container (`CONTAINER_REVISION`) that reads the ledger. */
 const READING_REVISION = 2;
 
 /**
- * Reports pods whose `restore` cannot use the ledger. In a small cluster that does not matter, because the roster has
- * all baselines. In a larger one, only the ledger keeps a volume that went back in time from voting.
+ * Reports pods whose `restore` cannot read the ledger, the ConfigMaps with each timeline's last known position. In a
+ * small cluster that does not matter, because the pod's roster annotation has all positions. In a larger one, only the
+ * ledger keeps a volume that was rolled back from voting.
  */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];

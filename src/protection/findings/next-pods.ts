@@ -14,7 +14,10 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_MANIFESTS, finding, findingFor, restartOne, setting } from './finding.ts';
 import type { Advice, Steps } from '../../domain/advice.ts';
 
-/** Would the pod that is created now be admitted, start, have `restore`, pull its image, reach its peers and write its disk? */
+/**
+ * Checks whether a pod that is created now would be admitted, start, have `restore`, pull its image, reach its peers,
+ * and be able to write its disk.
+ */
 export function checkNextPods(evidence: Evidence): Finding[] {
   return [
     checkContainer,
@@ -206,7 +209,10 @@ function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
   return [finding('Undetermined', message, { text: "Grant the operator's service account the permission to get it" })];
 }
 
-/** Reports why `restore` is withheld from new pods. This comes from the status, because the pod that failed is gone. */
+/**
+ * Reports why the operator leaves `restore` out of new pods. The reason comes from the status, because the pod in which
+ * `restore` failed is gone.
+ */
 function checkTakenBack(evidence: Evidence): Finding[] {
   const { reason, message } = evidence.withheld ?? {};
   if (message === undefined) return [];
@@ -279,8 +285,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. A pod on a dead node cannot renew the report of its `restore`, and an old
- * problem in that report would block the new volume that ends the outage.
+ * The pods that are not on a dead node. The others are ignored, because their `restore` cannot run again to update its
+ * report. An old problem in that report would block the new volume that ends the outage.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =
@@ -302,7 +308,8 @@ function checkStarts(evidence: Evidence): Finding[] {
     const startedAtMs = Date.parse(
       restoreState(pod)?.terminated?.startedAt ?? restoreState(pod)?.terminated?.finishedAt ?? '',
     );
-    // Count only peers that were ready at that time. One that was down says nothing about the network.
+    // Count only peers that were ready when `restore` ran. Failing to reach a peer that was down says nothing about the
+    // network.
     const wasUp = (url: string) => (peer: Pod) =>
       spec.source.kind === 'pods' &&
       addressOf(peer, namespace, spec.source.pods).url === url &&
@@ -321,8 +328,8 @@ function checkStarts(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports `Undetermined` until some start has pulled the image and reached a peer. The lack of other findings does not
- * prove that `restore` works.
+ * Reports `Undetermined` until some pod has pulled the image, and its `restore` has reached a peer. The lack of other
+ * findings does not prove that `restore` works.
  */
 function checkProof(evidence: Evidence): Finding[] {
   const { pods, rehearsals = [], operator, spec } = evidence;

@@ -7,9 +7,10 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
  * Reports `restore` containers from before 0.2.0 in an OrderedReady StatefulSet. They do not know the roster's
- * `startsLater`, and would wait for pods that are created only after them. The roster cannot work around that by
- * marking those peers as spares: release 0.1.0 would then start on an empty disk without seals, and its report cannot
- * be told from that of 0.1.1.
+ * `startsLater`, and would wait for pods that are created only after them.
+ *
+ * Marking those peers as spares in the roster is no way around that. Release 0.1.0 would then start on an empty disk
+ * without seals, and the operator cannot tell 0.1.0 from 0.1.1 by the container's report.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

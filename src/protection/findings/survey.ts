@@ -13,7 +13,9 @@ export interface Survey {
     readonly lacksGenerations: boolean;
     /** The timeline with the most segments that a copy needs. */
     readonly longest: { readonly name: string; readonly segments: number };
-    /** The first timeline that only `restore` can bring back, but whose Postgres version it cannot read. */
+    /**
+     * The first timeline that only `restore` could bring back, and whose Postgres version `restore` does not support.
+     */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };
   /** Why some of the fields above could not be read. */

@@ -4,12 +4,14 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
-/** The pause between surveys grows by this for each timeline, because a survey transfers about 1.5 KiB for each. */
+/**
+ * The pause between surveys grows by this much for each timeline, because a survey transfers about 1.5 KiB for each.
+ */
 const PAUSE_PER_TIMELINE_MS = 50;
 
 /**
  * The last {@link Survey} of each safekeeper. Surveys run one at a time and in the background, so that they do not
- * delay the update of the budget.
+ * delay updates of the PodDisruptionBudget.
  */
 export class Surveys {
   readonly results = new Map<number, Survey>();

@@ -19,7 +19,7 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
   const { pods, identities, nowMs, status } = evidence;
   const isDown = (pod: Pod) =>
     !isReady(pod) &&
-    // A pod with a known id does not count while `restore` runs, because a refill may take long.
+    // A pod with a known id does not count as down while `restore` runs, because a refill may take long.
     !(isInRestore(pod) && idOf(evidence, pod) !== undefined) &&
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
   const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));

@@ -17,7 +17,7 @@ interface Mutation {
 type Policy = KubeObject & { readonly spec?: { readonly mutations?: readonly Mutation[] } };
 type Client = Pick<KubeClient, 'get' | 'apply' | 'delete'>;
 
-/** The policy's API version, and the owner with which it is deleted. */
+/** The API version of the admission policy, and its owner. Kubernetes deletes the policy together with that owner. */
 export interface PolicyPlace {
   readonly version: string;
   readonly owner: OwnerReference;
@@ -72,7 +72,7 @@ export async function writePolicy(
     await unlessMissing(client.delete(bindings, at, {}, signal));
   }
   if (expressions.length > 0) {
-    // Use apply, because RBAC can limit it to one name, but cannot do that for create.
+    // Create the policy by server-side apply. RBAC can limit that to one object name, which it cannot do for `create`.
     if (!semanticEqual(expressions, before) || ownerOf(present?.metadata) !== owner.uid)
       await client.apply(
         policies,
@@ -101,8 +101,8 @@ function specOf(expressions: readonly string[]): object {
       },
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
     },
-    // The API server ignores errors of this policy, because it sees all pods of these namespaces. If it fails on a
-    // safekeeper's pod, the webhook's failure policy decides.
+    // Ignore errors of this policy, because it sees all pods of these namespaces and must not block unrelated ones. If
+    // it fails on a safekeeper's pod, the webhook's failure policy decides.
     failurePolicy: 'Ignore',
     reinvocationPolicy: 'Never',
     mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),

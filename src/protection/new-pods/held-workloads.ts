@@ -6,15 +6,16 @@ import { listIfPossible, unlessMissing } from '../api-calls.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { WakeUps } from '../wake-ups.ts';
 
-/** How long it may take until the Service routes to a webhook that is back. */
+/** How long it may take, after the webhook is back, until its Service routes requests to it. */
 const RETURN_MS = 120_000;
 const INTERVAL_MS = 5_000;
 
 type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatchStatus'> };
 
 /**
- * Makes workloads retry at once when the webhook is back. A controller whose pod was refused doubles its pause each
- * time, up to 17 minutes. Any change of its workload ends that pause, so workloads that lack pods get a new annotation.
+ * Makes workloads create their missing pods at once when the webhook is back. A controller whose pod was refused
+ * doubles its delay at each retry, up to 17 minutes. Any change of the workload ends that delay, so this class writes
+ * an annotation on workloads that lack pods.
  */
 export class HeldWorkloads {
   private readonly options: Options;
@@ -48,7 +49,8 @@ export class HeldWorkloads {
         const lacksPod = (status?.replicas ?? 0) < (spec.replicas ?? 1);
         if (!lacksPod || !matchesSelector(selector, spec.template.metadata?.labels ?? {})) continue;
         heldCount++;
-        // The annotation is written through the status subresource, whose permission cannot change the pod template.
+        // Write the annotation through the status subresource, so that the operator needs no permission that could
+        // change the pod template.
         const patch = { metadata: { annotations: { [annotations.retry]: formatTimestamp(clock.wallTimeMs()) } } };
         await unlessMissing(client.mergePatchStatus(type, metadata, patch, signal));
       }

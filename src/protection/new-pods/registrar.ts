@@ -57,8 +57,8 @@ export class Registrar {
   }
 
   /**
-   * The object that owns the cluster's PodDisruptionBudget. It is read again when the budget has changed, because the
-   * budget may have gone with a deleted owner.
+   * The object that should own the cluster's PodDisruptionBudget. It is read again whenever the budget has been deleted
+   * or created, because the cause may be that the previous owner was deleted.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;
@@ -104,7 +104,8 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // The results of dry runs are part of the input, because they show when somebody has deleted the policy.
+      // Check the policy again whenever the results of the dry runs change. They change if somebody has deleted the
+      // policy.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),
@@ -125,8 +126,8 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Remove the policy before the webhook's entries. If this is interrupted, the next operator finds what is left only
-  // by those entries.
+  // Remove the admission policy before the webhook's entries. If this is interrupted, those entries are the only sign
+  // from which the next operator learns that something is left to remove.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

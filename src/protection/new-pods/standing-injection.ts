@@ -14,11 +14,12 @@ import { dryRunName } from '../proofs/dry-run.ts';
 import { BY_POLICY } from '../webhook/admit.ts';
 import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '../webhook/cel.ts';
 
-// What the webhook would add to each safekeeper's next pod, as an expression that the API server evaluates while no operator runs.
+// Builds the expressions of the admission policy. For each safekeeper, one expression adds to its next pod what the
+// webhook would add. The API server evaluates them itself, so they work while no operator runs.
 
 /**
- * The expression for each safekeeper id. `Keep` means that it has no pod now, as in a shutdown, so the expression for
- * its last pod stays.
+ * The policy's expression for each safekeeper id. The value `Keep` means that the safekeeper has no pod now, as in a
+ * shutdown, so the expression for its last pod stays.
  */
 export type StandingInjections = ReadonlyMap<number, string>;
 
@@ -131,8 +132,8 @@ function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: 
 }
 
 /**
- * Makes the policy copy the values of the safekeeper's variables from the pod, instead of containing them. The values
- * may be secret keys, and more people may read the policy than the pod.
+ * Makes the policy read the values of the safekeeper's environment variables from the new pod, so that they do not
+ * appear in the policy itself. The values may be secret keys, and more people may read the policy than the pod.
  */
 function withoutSecrets(restore: Container, main: Container): object {
   const own = `object.spec.containers.filter(c, c.name == ${literal(main.name)})[0]`;

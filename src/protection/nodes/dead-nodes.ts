@@ -54,7 +54,7 @@ export interface NodesOutcome {
   readonly removal?: PodEvent | undefined;
 }
 
-/** One reconcile's work on one safekeeper. */
+/** The input for one reconcile's work on one safekeeper. */
 interface Turn {
   readonly round: Round;
   readonly evidence: Evidence;
@@ -76,12 +76,12 @@ export class DeadNodes {
   private readonly options: DeadNodesOptions;
   private readonly outages: Outages;
   private readonly keeper: PodKeeper;
-  /** The cached surroundings of each safekeeper that has an outage, by its id. */
+  /** For each safekeeper with an outage, the cached Kubernetes objects that decide where its new volume can go. */
   private readonly surroundings = new Map<number, Recent<Surroundings>>();
   private readonly recent;
   /**
-   * Monotonic time of the decision for a new volume. The other safekeepers' timelines must be read after this time,
-   * before the claim is deleted.
+   * Monotonic time of the decision for a new volume. Before the claim is deleted, the other safekeepers' timelines must
+   * have been read after this time.
    */
   private decidedAtMs: number;
 
@@ -307,8 +307,9 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * The decision for a new volume to store after this step. A finished decision is kept, because its time limits when the
- * next one may follow. A withdrawn decision is dropped, because it has changed nothing.
+ * What the status should store as the decision for a new volume, after this step. A finished decision is kept, because
+ * its time limits how soon the next volume may be replaced. A withdrawn decision is dropped, because it has changed
+ * nothing.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

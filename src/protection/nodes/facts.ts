@@ -45,8 +45,8 @@ export interface Surroundings {
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
   /**
-   * Pods of the namespace that `ClusterView` leaves out, but that still hold their claims: the cluster's own that have
-   * ended, and unrelated ones.
+   * Pods that `ClusterView` leaves out, but that may still hold a claim. `ended` has the cluster's own pods that have
+   * ended, and the next field has the namespace's unrelated pods.
    */
   readonly ended: readonly Pod[];
   readonly foreign: readonly Pod[];
@@ -64,7 +64,7 @@ export interface DiskFacts extends Surroundings {
   readonly outage: Outage | undefined;
   /** The stored decision to give this safekeeper a new volume, if any. */
   readonly decided: NewDisk | undefined;
-  /** Why the next pod would not be admitted with `restore`, as far as the caller can tell. */
+  /** Why the safekeeper's next pod would not be created with a working `restore`, as far as the caller can tell. */
   readonly successorProblem: string | undefined;
   /**
    * The limits that apply when the operator decides. Absent for a person's command, which does not wait for the node,
@@ -97,7 +97,10 @@ export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined 
   return [...ordersIn(view.orderedDisk), view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
 }
 
-/** Since when the safekeeper's present pod could have started on a node that is back. NaN while the node is down. */
+/**
+ * Since when the safekeeper's pod could have started: the later of the node's return and the pod's creation. NaN while
+ * the node is down.
+ */
 export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
   const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);
   return Math.max(...[backSince, ...created].map((time) => Date.parse(time)));

@@ -9,9 +9,9 @@ import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import { claimNameOf, readDisk } from './facts.ts';
 
-// The taints by which Kubernetes evicts the pods of a node that has been down for five minutes. An `OrderedReady`
-// StatefulSet creates such a pod again only when all earlier ones are ready. So a node that returns would not start its
-// intact safekeeper while another node is still down.
+// Kubernetes evicts the pods of a node that has been down for five minutes, by the taints below. But an `OrderedReady`
+// StatefulSet creates an evicted pod again only when all earlier pods are ready. So if two nodes are down and one
+// returns, its intact safekeeper might not start. This file prevents such evictions.
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 
@@ -20,8 +20,8 @@ export interface PodKeeperOptions extends WakeUps {
 }
 
 /**
- * Lets pods tolerate a dead node for ever if an eviction could not move them anyway. The tolerations are added in
- * advance, because the operator may die with the node.
+ * Keeps Kubernetes from evicting pods from a dead node, if they could not move to another node anyway. The tolerations
+ * for that are added in advance, because the operator may die with the node.
  */
 export class PodKeeper {
   private readonly client: PodKeeperOptions['client'];

@@ -22,7 +22,7 @@ interface Objection {
 }
 
 export type DiskStep =
-  /** Nothing has been deleted, and nothing may be. A stored decision is void. */
+  /** The replacement is refused. Nothing has been deleted yet, and a stored decision is dropped. */
   | ({ readonly kind: 'Refuse' } & Objection)
   | { readonly kind: 'Delay' }
   | { readonly kind: 'Decide'; readonly disk: NewDisk }
@@ -50,8 +50,8 @@ const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
 /** Nodes that go down within this time of each other are assumed to have a common cause, which is usually temporary. */
 const AT_ONCE_MS = 15 * 60_000;
 /**
- * The annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` matches too,
- * because it contains copies of them.
+ * Matches the annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` matches
+ * too, because it contains copies of them.
  */
 const BINDING_ANNOTATION =
   /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$|\/last-applied-configuration$/;
@@ -62,15 +62,15 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // If the safekeeper is back but its claim is already being deleted, go on. It would lose its disk at any later
-  // restart, so it is better to evict it now, when the budget allows that.
+  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The safekeeper would
+  // lose its disk at any later restart, so it is better to evict it now, when the budget allows that.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
-  // Delete a pod that has no node yet and must not get the empty volume. Such a pod does not hold the old claim, and
-  // would otherwise start on the new one unchanged.
+  // First delete a pod that has no node yet and is unfit for the empty volume, for example because it lacks `restore`.
+  // Deleting the old claim would not remove such a pod, and it would then start on the new volume.
   const unfit = unfitPod(facts, decided);
   if (unfit !== undefined) return deletePod(facts, unfit);
   if (isIntact) return { kind: 'DeleteClaim', claim };
@@ -110,8 +110,8 @@ function decide(facts: DiskFacts): DiskStep {
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // On a cordoned node the delay counts from the outage's start, because the kubelet has confirmed the end of the
-  // process.
+  // On a cordoned node the delay counts from the start of the outage, because the kubelet has confirmed that the
+  // process has ended. Otherwise it counts from the last sign of life.
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -123,7 +123,8 @@ export function dueAtMs({ view, outage, operator }: DiskFacts): number {
 function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   if (hasOldVolume(facts)) return { kind: 'Done' };
   const users = usersOf(facts, decided);
-  // The old pod may still be there, if somebody has removed the claim's finalizer.
+  // Look for the old pod. It may still be there although its claim is gone, if somebody has removed the claim's
+  // finalizer.
   const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
   const pod = old ?? unfitPod(facts, decided);
   const objection = old === undefined ? objectionOf(facts.successorProblem) : (whyAlive(facts) ?? whyNeeded(facts));
@@ -146,8 +147,8 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 }
 
 /**
- * Waits while another safekeeper's new pod has no node. A new pod avoids only the nodes that its peers are on when it
- * is created, so both could end up on the same node.
+ * Why the replacement has to wait: another safekeeper's new pod has no node yet. A new pod avoids only the nodes that
+ * its peers are on when it is created, so both could end up on the same node.
  */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
@@ -164,7 +165,7 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // The first two checks also apply while the safekeeper has no pod.
+  // The first two checks do not depend on the gate, so they also apply while the safekeeper has no pod.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(successorProblem) ??
@@ -212,7 +213,7 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
   return why === undefined ? undefined : { why, reason };
 }
 
-/** The conditions of a decision that must still hold until the claim is deleted. */
+/** Why the claim may not be deleted now: a condition of the decision for a new volume no longer holds. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   // Skip the check for a fitting node while the safekeeper has no pod.
   const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
@@ -234,7 +235,7 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   return operator.heldBy ?? whyAwaitHome(facts, home);
 }
 
-/** Why the operator waits for the node that has the disk, in case it can still be used. */
+/** Why the operator keeps waiting for the node that has the old disk, in case that disk can still be used. */
 function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
   if (holdsUpDrain(facts, home)) return undefined;
   if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
@@ -242,10 +243,10 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether this safekeeper holds up an upgrade of the nodes. A single drained node may just be in maintenance, and take
- * its pod back. But an upgrade that has gone on to another safekeeper's node waits for this safekeeper, and after a
- * timeout it may remove that other pod despite the budget. Maintenance may cordon two nodes too, so an upgrade is
- * assumed only if there is a new node, or an autoscaler that can add one.
+ * Whether a node upgrade is waiting for this safekeeper. A single drained node may just be in maintenance, and take its
+ * pod back. But if another safekeeper's node is cordoned too, that drain waits for this safekeeper, and after a timeout
+ * may remove the other pod despite the budget. Maintenance may cordon two nodes as well, so an upgrade is assumed only
+ * if there is a new node, or an autoscaler that can add one.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -292,7 +293,7 @@ function whyTooSoon(facts: DiskFacts): string | undefined {
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {
-  // Drained nodes do not count as down, because they were switched off on purpose.
+  // Leave out nodes that are down and cordoned, because they were drained and switched off on purpose.
   const others = nodes.filter(
     (node) => node.metadata.name !== home && (isUp(node) || node.spec?.unschedulable !== true),
   );

@@ -22,7 +22,7 @@ export interface OutagesOptions extends WakeUps {
 
 type NodeReading = ReturnType<typeof stateOf> | { readonly state: 'Unknown'; readonly sinceMs: number };
 
-/** What is observed about a safekeeper that does not serve, at the node and address where it last ran. */
+/** What the operator has observed about a safekeeper that is not serving, at the node and address where it last ran. */
 interface Watch {
   readonly place: Place;
   readonly node: Recent<NodeReading>;
@@ -51,7 +51,7 @@ export class Outages {
 
   /**
    * Returns where each safekeeper last ran, and the current outages. Probes run in the background, so that an address
-   * which hangs does not delay the update of the budget.
+   * which hangs does not delay updates of the PodDisruptionBudget.
    */
   async update(view: ClusterView, cluster: ScannedCluster, signal: AbortSignal) {
     const [places, outages]: [Place[], Outage[]] = [[], []];
@@ -82,8 +82,8 @@ export class Outages {
   }
 
   /**
-   * Adds the node to a safekeeper's last place, which lacks it if the pod never got an address. If the pod is not
-   * scheduled, the node is that of its local volume.
+   * Fills in the node of a safekeeper's last known place. The node is missing if the pod never got an address. For a
+   * pod that is not scheduled, the node of its local volume is used.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
@@ -186,7 +186,10 @@ function whileDown(
   return { safekeeper, node, state, since: Number.isNaN(sinceMs) ? noticed : formatTimestamp(sinceMs) };
 }
 
-/** The outage on a node that is up, if any. The node may be back without its disk, even if it was never seen down. */
+/**
+ * The outage of a safekeeper whose node is up; undefined if it has none. A node may have come back without its disk,
+ * even if the operator never saw it down.
+ */
 function whileUp(
   { safekeeper, node }: Place,
   before: Outage | undefined,
@@ -200,7 +203,8 @@ function whileUp(
   }
   const { state, since, backSince = formatTimestamp(nowMs) } = before;
   const backMs = Date.parse(backSince);
-  // Wait a moment, because at first the pod's status is still the one from before the outage.
+  // Do not trust the pod's status right after the node is back, because at first it is still the one from before the
+  // outage.
   const isOver = nowMs - backMs >= POD_STATUS_LAG_MS && pods.some((pod) => hasMounted(pod, backMs));
   return isOver ? undefined : { safekeeper, node, state, since, backSince };
 }

@@ -10,8 +10,8 @@ export const ONLY_RETAINS = [
 ].join(' && ');
 
 /**
- * The permissions that `replaceVolumesAfter` needs, which no installation has otherwise. RBAC cannot limit a patch of
- * volumes to one field, so an admission policy does that, and is applied first.
+ * The permissions that `replaceVolumesAfter` needs. The operator does not have them by default. RBAC cannot limit a
+ * patch of volumes to one field, so an admission policy does that, and is applied first.
  */
 export function volumePermissions(name: string, account: Required<ObjectName>, namespace: string): Manifest[] {
   const metadata = {
@@ -50,8 +50,8 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
 }
 
 /**
- * CEL that allows a change of one field only. It names just the allowed field, so that fields of later Kubernetes
- * versions are protected too.
+ * A CEL expression that allows a change of one field only. It names the allowed field instead of the forbidden ones, so
+ * that fields of later Kubernetes versions are protected too.
  */
 function unchanged(part: string, exception: string): string[] {
   const within = (one: string, other: string) =>

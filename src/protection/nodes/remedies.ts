@@ -30,7 +30,7 @@ export interface OutageFacts {
 
 type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
-/** What follows for one outage from all the others. */
+/** What the advice for one outage needs to know about the other outages. */
 interface Others {
   readonly mayGiveUp: boolean;
   /** Safekeepers whose nodes may come back by themselves. */
@@ -50,8 +50,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // Choose a pod that would be created again: an `OrderedReady` StatefulSet does not do that while an earlier pod is
-  // down.
+  // Advise giving up the disk of a pod that would really be created again. An `OrderedReady` StatefulSet creates no pod
+  // while an earlier one is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -79,8 +79,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Wait for this safekeeper's node if it may be rebooting. If the disk is needed, wait for any rebooting node, because
-  // its disk may bring the missing commits back.
+  // Advise waiting if this safekeeper's node may only be rebooting. If timelines need this disk, also wait for other
+  // rebooting nodes, because their disks may bring the missing commits back.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
     const heldBy = `the node of safekeeper ${awaited} may only be rebooting, and gets ${REBOOT_MS / 60_000} minutes for that`;
@@ -96,7 +96,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
-  // The command can go on if an interrupted run has left the safekeeper without a claim.
+  // A missing claim is no reason to refuse if an interrupted run of the command has deleted it: the command continues
+  // there.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
   const doubt = doubtAboutSuccessor(view);
@@ -109,17 +110,18 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
 }
 
 /**
- * Whether every absent safekeeper's disk stays needed until a dead node returns, so that waiting cannot end the outage.
+ * Whether waiting cannot end the outage: no absent safekeeper may get a new disk, because timelines need its old one
+ * until a dead node returns.
  */
 function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
-    // After a recent decision the new pod may still start, and end the deadlock.
+    // If the safekeeper has just got a new disk, its new pod may still start, and end the deadlock.
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    // A pod that stays in `restore` is waiting for the dead peer.
+    // A pod that has been in `restore` for a while is stuck too: it is waiting for the dead peer.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;
   };
@@ -139,8 +141,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
 }
 
 /**
- * Detects a deadlock: a new volume waits for the repairs of all other safekeepers, and one of those waits for an
- * earlier pod of an `OrderedReady` StatefulSet.
+ * Detects a deadlock. A new volume waits until all other safekeepers are repaired. But one of those repairs waits for
+ * an earlier pod of an `OrderedReady` StatefulSet, which is down.
  */
 function isRepairOutOfOrder(view: Evidence): boolean {
   return view.identities
@@ -149,8 +151,8 @@ function isRepairOutOfOrder(view: Evidence): boolean {
 }
 
 /**
- * Detects a deadlock: a new volume waits until seals are lifted, and the restart that lifts them waits for all other
- * safekeepers.
+ * Detects a deadlock. A new volume waits until the other safekeepers' sealed replicas are replaced. But the restart
+ * that replaces them waits until all other safekeepers are up.
  */
 function hasSeals(view: Evidence): boolean {
   return view.pods.some(
@@ -189,8 +191,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether an outage in state `Unknown` is probably just a restart. Without the permission to read Nodes, only the
- * scheduler's message shows a dead node.
+ * Whether an outage in the state `Unknown` is probably just a restart. If the operator may not read Nodes, it
+ * recognizes a dead node only by the scheduler's message about the pod.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

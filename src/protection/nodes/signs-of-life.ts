@@ -46,8 +46,8 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // Ignore a `peer_horizon_lsn` that `restore` has lowered to test for a living compute. It rises again without any
-  // acknowledgement from this safekeeper.
+  // Ignore a `peer_horizon_lsn` that `restore` has lowered to test whether a compute is alive. Such a value rises again
+  // without any acknowledgement from this safekeeper.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,
@@ -60,8 +60,8 @@ export async function listenFor(
 }
 
 /**
- * A sign of life at the old address. Any response counts unless it names another id, even a certificate error: a
- * certificate for a host name fails at an IP address.
+ * Looks for a sign of life at the safekeeper's old address. Any response counts, unless it names another safekeeper id.
+ * Even a certificate error counts, because a certificate for a host name fails at an IP address.
  */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);

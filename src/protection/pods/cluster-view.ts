@@ -19,7 +19,7 @@ export interface ClusterView {
   readonly status: SafekeeperClusterStatus;
   readonly identities: readonly Identity[];
   readonly pods: readonly Pod[];
-  /** What `repair --new-disk` has decided last, however long ago. */
+  /** The last decision of `repair --new-disk`, however old. */
   readonly orderedDisk?: OrderedDisk | undefined;
 }
 
@@ -44,7 +44,7 @@ export function isWithheldFrom(withheld: Withheld | undefined, id: number | unde
   return withheld !== undefined && (withheld.safekeepers?.some((each) => each === id) ?? true);
 }
 
-/** Whether the operator has to change the pods. */
+/** Whether the cluster needs the permission to change pods. */
 export function needsPermission({ spec: { protection }, pods }: ClusterView): boolean {
   return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
 }
@@ -58,7 +58,8 @@ export function neededIds(view: ClusterView): number[] {
     const isGone = isReplaced(view, id) || view.status.maintenance?.gone?.includes(id) === true;
     return !(isGone && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
-  // Add the successors of `spec.replace`, because one that has never responded has no identity yet.
+  // Add the successors from `spec.replace` explicitly, because one that has never responded is in neither of the other
+  // lists.
   const successors = [...view.spec.replace.values()].map(Number);
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
@@ -94,8 +95,8 @@ export function podAfter(view: ClusterView, id: number | undefined, uid: string 
 }
 
 /**
- * Whether nothing suggests that the cluster ever had a timeline. An unidentified pod without `restore` rules that out,
- * because it may be older than the SafekeeperCluster.
+ * Whether nothing suggests that the cluster ever had a timeline. False if a pod has neither `restore` nor a known id,
+ * because that pod may be older than the SafekeeperCluster, and have had timelines.
  */
 export function isNewCluster(view: ClusterView): boolean {
   const { status, identities, pods } = view;

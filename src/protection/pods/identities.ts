@@ -19,8 +19,8 @@ import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 const REPAIR_BYTES_MAX = 512 * 1024;
 
 /**
- * Updates the identities, which say which pod and claim each safekeeper has, from the running safekeepers. An identity
- * is forgotten only when it has no pod, and no timeline lacks a replica.
+ * Updates the *identities*, which say which pod and which claim belong to each safekeeper id. They are learned from the
+ * running safekeepers. An identity is forgotten only when it has no pod, and no timeline lacks a replica.
  */
 export function learnIdentities(
   before: readonly Identity[],
@@ -60,8 +60,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // An identity loses its slot or claim only to a running safekeeper that has newly taken it. If two safekeepers
-    // always shared one, it must go on identifying neither.
+    // Take a pod name or claim away from a stopped safekeeper only if a running safekeeper has newly begun to use it.
+    // If two safekeepers have always shared it, both keep it, so that it identifies neither.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -77,8 +77,9 @@ export function learnIdentities(
 }
 
 /**
- * Cuts the lists of accepted losses, because the API server refuses a status that is too large. Each safekeeper gets an
- * equal share of the room. The decisions that are left out are carried out by further restarts.
+ * Shortens the lists of losses that a person has accepted, because the API server refuses a status that is too large.
+ * Each safekeeper gets an equal share of the space. The decisions that are left out are carried out by further
+ * restarts.
  */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
@@ -105,8 +106,8 @@ function withStated(identity: Identity, pod: Pod | undefined): Identity {
 }
 
 /**
- * Removes decisions that are no longer in force. Otherwise the next pod of a safekeeper that was away would apply them
- * to a later loss.
+ * Removes accepted losses whose decision is no longer in force. Otherwise a safekeeper that was down could apply an old
+ * decision to a later loss when its pod starts.
  */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
@@ -133,8 +134,8 @@ function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, '
 }
 
 /**
- * A DNS name of the safekeeper that outlives its pod. It must be of the pod's own namespace, or the pods of a restored
- * backup would reach the original safekeepers.
+ * A DNS name of the safekeeper that outlives its pod. The name must be in the pod's own namespace. Otherwise pods that
+ * a backup tool has restored into another namespace would reach the original safekeepers.
  */
 function stableHostOf(pod: Pod, template: string | undefined): string | undefined {
   const { name, namespace = '' } = pod.metadata;
@@ -169,7 +170,10 @@ export function identify(pod: Pod, identities: readonly Identity[]): number | un
   return fitting.length === 1 ? fitting[0]?.id : undefined;
 }
 
-/** What was learned about the pod's safekeeper. For a new safekeeper it is the value that all others share, if any. */
+/**
+ * The data directory or user that the pod's safekeeper is known to have. For a new safekeeper it is the value that all
+ * others share, if they share one.
+ */
 export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
   const id = identify(pod, identities);
   const [common, other] = new Set(identities.map((each) => each[key]).filter((value) => value !== undefined));

@@ -72,7 +72,8 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // A script's assignment does not affect $(NAME), which Kubernetes expands before the script runs.
+    // Look for assignments only if the script expands the variable. Kubernetes expands $(NAME) before the script runs,
+    // so no assignment affects it.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });

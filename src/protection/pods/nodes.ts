@@ -22,7 +22,7 @@ const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
  */
 const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
 
-/** `Cordoned` is a node that is still up: its kubelet reports. */
+/** `Cordoned` means that the node is cordoned but still up, so its kubelet reports. */
 export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
 
 /**

@@ -20,8 +20,9 @@ const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
  * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the
- * first, and no pod may wait for the operator. They come before the roster in the volume: of two sources with the same
- * key the later one wins, and whoever can write a ConfigMap must not be able to replace the roster.
+ * first ConfigMap, and no pod may have to wait until the operator creates one. They come before the roster in the
+ * volume: of two sources with the same key the later one wins, and whoever can write a ConfigMap must not be able to
+ * replace the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -67,8 +68,8 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true },
       ...(storage?.mounts.filter(({ mountPath }) => mountPath !== mount.mountPath) ?? []),
     ],
-    // Use the safekeeper's own resources. They pass the same quotas and policies, and an init container that asks for
-    // no more reserves nothing extra.
+    // Give `restore` the same resources as the safekeeper. Those pass the same quotas and policies, and an init
+    // container that asks for no more than the main container reserves nothing extra.
     resources: main.resources ?? {},
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
@@ -111,9 +112,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * Chooses the user of `restore`, so that the safekeeper can write the restored files. The pod may leave the user to the
- * image, with neither the kubelet nor the spec naming it. The container then starts as root, if that is allowed, and
- * switches to the owner of the volume's files.
+ * Chooses the user of `restore`, so that the safekeeper can write the restored files. If neither the pod's spec nor the
+ * kubelet names the safekeeper's user, the container starts as root, if that is allowed, and switches to the owner of
+ * the volume's files.
  */
 function securityContextOf(
   { spec }: Pod,

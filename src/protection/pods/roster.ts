@@ -24,7 +24,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // With fewer than three safekeepers that had timelines, the operator may have been installed after a loss.
+  // If fewer than three safekeepers are known to have had timelines, some members may be unknown: the operator may have
+  // been installed after a loss.
   const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
@@ -74,8 +75,9 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * The roster for a pod that replaces this one while no operator runs. It has only facts that will still be true then.
- * It names peers by DNS, and has no timelines, which `restore` reads from the ledger instead.
+ * The roster that the admission policy gives a pod which replaces this one while no operator runs. It has only facts
+ * that will still be true then. So it names peers by DNS, and has no timelines, which `restore` reads from the ledger
+ * instead.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {
@@ -89,8 +91,9 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Leaves out timelines until the roster fits into the pod's annotations. The ledger has their baselines, and a later
- * restart repairs them. A timeline with a person's decision is left out last, together with that decision.
+ * Leaves out timelines until the roster fits into the pod's annotations. `restore` finds their baselines in the ledger,
+ * and if they need a repair, a later restart does it. A timeline with a person's decision is left out last, together
+ * with that decision.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);

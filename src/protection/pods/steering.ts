@@ -6,17 +6,18 @@ import { findRestore } from './layout.ts';
 import { HOSTNAME, ZONE } from './nodes.ts';
 import type { Pod } from './pod.ts';
 
-// Keeps a pod with a new local volume off the nodes of other safekeepers, because the pod can never leave its first
-// node. A preferred anti-affinity would not guarantee that.
+// Keeps a pod with a new local volume off the nodes of other safekeepers. The rule has to be strict, because the pod
+// can never leave its first node, so a preferred anti-affinity would not do.
 
 /**
- * A decision by `repair --new-disk` expires after this time, because the command does not wait for the new pod. It
- * lasts longer while that pod has no node.
+ * A decision by `repair --new-disk` expires after this time, because the command does not wait for the new pod. The
+ * decision lasts longer while that pod has no node.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
- * A spread constraint that allows one pod on each node: with fewer nodes than `minDomains`, the skew counts from zero.
- * An anti-affinity is not used, because it would also restrict the other pods.
+ * A topology spread constraint that allows one pod on each node. As long as there are fewer nodes than `minDomains`,
+ * Kubernetes counts the skew from zero, so a second pod would exceed `maxSkew`. An anti-affinity is not used, because
+ * it would also restrict the other pods.
  */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
@@ -44,14 +45,20 @@ export function usesClaim({ spec }: Pod, name: string): boolean {
   return spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name) === true;
 }
 
-/** Whether the pod may get the empty volume. */
+/**
+ * Whether the pod may start on the new, empty volume: it is a new pod, has `restore`, and avoids the nodes that it
+ * should.
+ */
 export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
   const isSteered = semanticEqual(steered(pod, disk).spec.affinity, pod.spec.affinity);
   const isSpread = disk.isSpread !== true || pod.spec.topologySpreadConstraints?.some(spreadsOverNodes) === true;
   return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered && isSpread;
 }
 
-/** The claims on which a pod would start empty if it were created without the webhook now. */
+/**
+ * The claims that may be empty, and whose new pod has no node yet. A pod that uses one must not be created without the
+ * webhook.
+ */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>
     view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk) && pod.spec.nodeName !== undefined);
@@ -59,8 +66,8 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
 }
 
 /**
- * The decisions for new disks that apply to this pod. Each also avoids the nodes of peers whose pods were created after
- * the decision.
+ * The decisions for new disks that apply to this pod. Their `avoidNodes` is extended by the nodes of peers whose pods
+ * were created after the decision.
  */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {
@@ -81,7 +88,8 @@ export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] 
 /** JSON Patch for a pod that is being created. */
 export function steeringPatch(pod: Pod, disks: readonly NewDisk[], labelSelector: LabelSelector): object[] {
   const next = disks.reduce(steered, pod);
-  // Replace an existing constraint over nodes, because a pod may have only one.
+  // Replace the pod's own topology spread constraint over nodes, if it has one, because a pod may have only one such
+  // constraint.
   const kept = pod.spec.topologySpreadConstraints?.filter((each) => !spreadsOverNodes(each)) ?? [];
   const constraints = [...kept, { ...ONE_A_NODE, labelSelector }];
   return [

@@ -11,7 +11,7 @@ export interface StorageAccess {
 }
 
 export interface PodStorageReader {
-  /** False while the running pod's `restore` lacks access to remote storage, and only a new pod would have it. */
+  /** False if the running pod's `restore` has no access to remote storage, and only a new pod would have it. */
   readonly hasAccess: boolean;
   /** Why `restore` could not read remote storage at the pod's last start. */
   readonly failure: RestoreFailure | undefined;
@@ -81,8 +81,9 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the spec does not show the value of `--remote-storage`, a person has set the variable, and it is trusted. The
-  // exception is a script with several values: release 0.2.0 took the first, which may be wrong.
+  // If the pod's spec does not show the value of `--remote-storage`, a person has configured `restore`, and that
+  // setting is trusted. The exception is a start script with several values: release 0.2.0 gave `restore` the first of
+  // them, which may be wrong.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 

@@ -9,9 +9,15 @@ import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 
 /** What the API server would do with a pod. */
 export type Admission =
-  /** `pod` is undefined if the dry run was refused only by a quota that the replaced pod will free. */
+  /**
+   * The pod would be admitted. `pod` is undefined if the dry run was refused by a quota that has room once the old pod
+   * is gone.
+   */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
-  /** The webhook was not called, or did not respond. `byPolicy`: the admission policy has added the container. */
+  /**
+   * The webhook was not called, or did not respond. `byPolicy` is set if the admission policy has added `restore`
+   * instead.
+   */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /**
    * `RestoreRefused`: the pod is admitted only without `restore`. `NotAllowed`: the refusal may depend on who creates
@@ -29,7 +35,7 @@ type Client = Pick<KubeClient, 'create' | 'list'>;
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
 
-/** A dry run needs another name, because the pod's own is taken. */
+/** The name for the pod in a dry run. It cannot be the pod's own, because that is taken. */
 export function dryRunName(pod: string): string {
   return pod.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX;
 }
@@ -96,7 +102,7 @@ export async function dryRunInjection(
     const control = await dryRun(client, pod, signal, replaced, 'Skip');
     if (control.kind === 'PodRefused') return { ...control, missesWebhook: !(await isEchoed(client, pod, signal)) };
     if (control.kind !== 'Admitted') return control;
-    // Try again before blaming `restore`: somebody else's webhook may have been down for a moment.
+    // Try again before blaming `restore` for the refusal: somebody else's webhook may have been down for a moment.
     result = await dryRun(client, pod, signal, replaced, 'Inject');
     if (result.kind === 'PodRefused') return { ...result, kind: 'RestoreRefused' };
   }
@@ -104,8 +110,8 @@ export async function dryRunInjection(
   if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
     return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
-  // A quota has refused the pod, so the response does not show what was injected. Check that the webhook is called
-  // instead.
+  // The pod counts as admitted, but a quota has refused the dry run, so the response does not show whether `restore`
+  // was added. Check instead that the webhook is called.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
 }
 

@@ -46,7 +46,7 @@ export class EvictionProbe {
   private async run({ namespace, name }: Required<ObjectName>): Promise<void> {
     const { client, clock, stop, requestReconcile } = this.options;
     this.dueMs = Infinity;
-    // The pod need not exist, because admission runs before the pod is looked up.
+    // Any pod name will do, because admission webhooks run before the API server looks the pod up.
     const at = { namespace, name: `${name}-dry-run` };
     const annotations = { [podMarks.dryRun]: 'Echo' satisfies DryRunOrder };
     const refusal = await client.tryEviction(PODS, at, annotations, stop).then(() => '', describeError);

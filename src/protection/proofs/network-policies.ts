@@ -29,14 +29,17 @@ export const NETWORK_POLICIES: ResourceType<NetworkPolicy> = {
 export interface Party {
   readonly namespace: string;
   readonly labels: Labels;
-  /** What to assume of a rule that matches by IP addresses, or by labels of the namespace other than its name. */
+  /**
+   * What to assume of a rule that cannot be evaluated here, because it matches by IP addresses, or by namespace labels
+   * other than the name.
+   */
   readonly inDoubt: 'Allowed' | 'Refused';
 }
 
 const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 
 /**
- * The policies that isolate the pod; empty if one of them allows the connection. A named port is looked up in `pod`,
+ * The NetworkPolicies that block the connection; empty if any policy allows it. A named port is looked up in `pod`,
  * which stands for any safekeeper.
  */
 export function blockingPolicies(
@@ -106,8 +109,8 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 
 /**
  * A NetworkPolicy that allows the connections of the operator and `restore`, in addition to what `blocking` allows. It
- * selects only pods that `blocking` selects, and is deleted with `blocking`, because by itself it would shut the
- * computes out.
+ * selects only pods that `blocking` selects, and is deleted together with `blocking`. Without `blocking`, this policy
+ * would shut the computes out.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

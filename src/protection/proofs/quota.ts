@@ -17,8 +17,8 @@ const QUOTAS: ResourceType<Quota> = { ...CORE, plural: 'resourcequotas', kind: '
 const LIMIT_RANGES: ResourceType<LimitRange> = { ...CORE, plural: 'limitranges', kind: 'LimitRange' };
 
 /**
- * Finds any quota that `next` would exceed if it replaced one of `replaced`. This is needed because a refusal names
- * only the first quota that is full.
+ * Finds any quota that `next` would exceed if it replaced one of `replaced`. All quotas have to be checked, because the
+ * API server's refusal names only the first one that is full.
  */
 export async function findFullQuota(
   client: Pick<KubeClient, 'list'>,
@@ -47,8 +47,8 @@ function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
 }
 
 /**
- * Whether the pod is within the quota's scopes. Safekeepers are assumed to be outside the scopes for deadlines, claims
- * and affinity to other namespaces.
+ * Whether the quota's scopes include the pod. Safekeepers are assumed to have no deadline and no affinity to other
+ * namespaces, and scopes for claims are taken not to apply.
  */
 function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));

@@ -3,12 +3,12 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// Keeps the proof that `restore` reaches its peers in the status, so that it outlasts the pods. After a power cut all
-// pods start at once and find no peer, which does not disprove it.
+// Keeps the proof that `restore` reaches its peers in the status, so that it outlasts the pods. That matters after a
+// power cut: all pods start at once and find no peer, although nothing is wrong with the network.
 
 type View = Pick<ClusterView, 'pods' | 'status'>;
 
-/** Whether `restore` has reached a peer from one of the pods, or from an earlier one like it. */
+/** Whether `restore` has reached a peer from one of the pods, or from an earlier pod with the same containers. */
 export function hasReachedPeers(view: View): boolean {
   const proven = digestOfProvenPod(view);
   return view.pods.some((pod) => digestOf(pod) === proven);

@@ -22,8 +22,8 @@ export function followRefusal(
 }
 
 /**
- * Ignores a refused dry run if a real pod was admitted after the refusal began. The refusal then does not apply to real
- * pods.
+ * Ignores a refused dry run if a real pod was admitted since dry runs began to be refused. That shows that the refusal
+ * does not apply to real pods.
  */
 export function overruleByRealPods(
   { pods }: ClusterView,

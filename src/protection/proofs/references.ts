@@ -14,7 +14,7 @@ interface Reference {
   readonly items?: ReadonlyArray<{ readonly key: string }> | undefined;
 }
 
-/** This ConfigMap is never missing for long: Kubernetes creates it again. */
+/** The name of a ConfigMap that need not be checked, because Kubernetes creates it again at once. */
 const ROOT_CA = 'kube-root-ca.crt';
 
 export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod: Pod, signal: AbortSignal) {

@@ -14,8 +14,8 @@ export async function readRefusedCreation(
 ): Promise<string | undefined> {
   try {
     const { items } = await client.list(EVENTS, { namespace, fieldSelector: 'reason=FailedCreate' }, undefined, signal);
-    // Compare without the hash: a Deployment's pod is named after its ReplicaSet, and the next one may belong to
-    // another.
+    // Compare the names without the ReplicaSet's hash, because a Deployment may create the next pod through another
+    // ReplicaSet.
     const isOwner = ({ kind, name }: { readonly kind: string; readonly name: string }) =>
       kind === 'ReplicaSet' ? withoutSuffix(name) === withoutSuffix(withoutSuffix(pod)) : name === withoutSuffix(pod);
     return items.findLast(

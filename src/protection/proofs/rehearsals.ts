@@ -37,7 +37,10 @@ export interface RehearsalsOptions extends AskerOptions, WakeUps {
 }
 
 interface Entry {
-  /** All values from our own objects that the dry run's result depends on. If they change, the dry run is repeated. */
+  /**
+   * A key of all values from our own objects that the dry run's result depends on. If it changes, the dry run is
+   * repeated.
+   */
   readonly input: string;
   rehearsal: Rehearsal;
   dueMs: number;
@@ -76,7 +79,10 @@ export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined 
   return pod === undefined ? undefined : podMarks.injectedBy in (pod.metadata.annotations ?? {});
 }
 
-/** How new pods get `restore`, for the status. The last result stays while there is no pod to try. */
+/**
+ * How new pods get `restore`, for the status. The previous answer stays while there is no pod from which to make a dry
+ * run.
+ */
 export function injectionOf(
   { spec, status, rehearsals = [] }: ClusterView & { readonly rehearsals?: readonly Rehearsal[] | undefined },
   webhook: string | undefined,
@@ -104,8 +110,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The pods whose share of a quota `next` could take over. Empty while a pod is missing, because `next` must then fit in
- * addition to all others.
+ * The pods whose share of a quota `next` would take over if it replaced them. Empty while a pod is missing, because
+ * `next` must then fit into the quota in addition to all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
@@ -123,7 +129,10 @@ function resultsOf(entries: readonly Entry[]): string {
   );
 }
 
-/** Repeats dry runs of the next pods in the background, so that a webhook that hangs does not delay the budget. */
+/**
+ * Repeats dry runs of the next pods in the background, so that a webhook that hangs does not delay updates of the
+ * PodDisruptionBudget.
+ */
 export class Rehearsals {
   private readonly options: RehearsalsOptions;
   private readonly entries = new Map<string, Entry>();
@@ -140,8 +149,8 @@ export class Rehearsals {
    */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // Keep old entries while a pod is missing. A workload whose pod is refused has no pod to plan a dry run from, and
-    // its finding must not vanish.
+    // While a pod is missing, keep the old results. A workload whose pod is refused has no pod from which to plan a dry
+    // run, and its finding must not vanish.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);
@@ -198,9 +207,10 @@ export class Rehearsals {
     );
     const references = await readReferences(client, next, stop);
     if (!isInjected) return { admission, ...references };
-    // Use the admitted pod, because only that has the pull secrets of its service account.
+    // Use the pod as the API server has admitted it, because only that version has the pull secrets of its service
+    // account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
-    // No secret is needed if a pod without any has pulled the image.
+    // No pull secret is needed if a pod that has none has pulled the image.
     const isProven = pods.some(
       (pod) =>
         hasPulled(pod, findRestore(admitted)?.image ?? operator.image) &&

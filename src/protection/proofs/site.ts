@@ -17,7 +17,8 @@ export interface Site {
   /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
   /**
-   * All nodes. They are read only if the new pod would not fit on the current node, and only if they fit into one page.
+   * All nodes. They are read only if the new pod would not fit on its current node, and only if one page of the API's
+   * list holds them all.
    */
   readonly allNodes?: readonly Node[] | undefined;
   /** The new pod's claims, by name. */

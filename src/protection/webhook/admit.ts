@@ -26,14 +26,17 @@ export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 
 export const ECHO = 'safekeeper-operator has received this dry run';
 
-/** The value of `podMarks.injectedBy` on a pod that the webhook has not seen. */
+/**
+ * The value of `podMarks.injectedBy` on a pod that got `restore` from the admission policy, and that the webhook has
+ * not seen.
+ */
 export const BY_POLICY = 'Policy';
 
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /**
- * Adds the newest WAL positions from memory to the view. A new pod may run `restore` before the status, from which its
- * roster is built, reflects the loss of the old pod.
+ * Replaces the WAL positions from the status by the newest ones in the operator's memory. A new pod's roster is built
+ * from this view, and the pod may be created before the status shows that the old pod is gone.
  */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
@@ -89,8 +92,8 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
     ...steering,
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : { patch: steering };
-  // Never withhold `restore` on a new volume. On an empty disk, no safekeeper at all is better than one that starts
-  // without `restore`.
+  // Never leave `restore` out of a pod with a new volume. On an empty disk, it is better that the safekeeper does not
+  // start than that it starts without `restore`.
   const withheld = order === 'Inject' || newDisks.length > 0 ? undefined : view.status.protection?.withheld;
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {

@@ -12,8 +12,8 @@ export class Computed {
 }
 
 /**
- * CEL for whether the pod has `restore`. It is stricter than `findRestore`, which is harmless: a pod whose `restore` it
- * overlooks only has to wait for the webhook.
+ * A CEL expression for whether the pod has `restore`. It may overlook a container that `findRestore` finds. That is
+ * harmless: such a pod only has to wait for the webhook.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',
@@ -53,7 +53,10 @@ export function hasLabels({ matchLabels = {}, matchExpressions = [] }: LabelSele
   });
 }
 
-/** A list of JSON Patches, which first creates the pod's list or map if that is missing. */
+/**
+ * A CEL list of JSON Patch operations that add the entries to a list or map of the pod, and first create that list or
+ * map if it is missing.
+ */
 export function addTo(field: string, empty: '[]' | '{}', entries: ReadonlyArray<readonly [string, unknown]>): string {
   const path = `/${field.replaceAll('.', '/')}`;
   const add = (at: string, value: string) => `JSONPatch{op: "add", path: ${literal(at)}, value: ${value}}`;

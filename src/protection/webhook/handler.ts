@@ -31,8 +31,8 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves AdmissionReviews. It reads everything from the API server, so an operator pod that is not the leader responds
- * in the same way, only with older WAL positions. After an error the cluster's failure policy decides.
+ * Serves AdmissionReviews. It reads everything from the API server, so an operator pod that is not the leader can
+ * respond too, only with older WAL positions. If a review fails, the cluster's `failurePolicy` decides.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -57,8 +57,8 @@ const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 
 const EXPECTED =
   'expected POST /inject/NAMESPACE/CLUSTER or /evict/NAMESPACE/CLUSTER with the AdmissionReview of a pod or an eviction in that namespace';
 /**
- * The time limit for reviewing an eviction. A refusal has to arrive before the API server gives up and allows the
- * eviction.
+ * The time limit for reviewing an eviction. It is short, because the API server allows the eviction if no refusal
+ * arrives in time.
  */
 const EVICTION_REVIEW_MS = 3_000;
 

@@ -12,7 +12,7 @@ export interface WebhookEndpoint {
   /** The scanned clusters. The controllers set this while they run in this process. */
   scanned?: ScannedClusters | undefined;
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
-  /** The operator's namespace; undefined while that is not known. */
+  /** The operator's namespace as an owner reference; undefined while it is not known. */
   readonly namespaceOwner?: OwnerReference | undefined;
   /** The CA bundle in PEM. Throws the reason if the webhook is not served. */
   caBundle(): string;
@@ -21,7 +21,7 @@ export interface WebhookEndpoint {
   readonly certificateExpiresAtMs: number | undefined;
 }
 
-/** The image that the webhook injects, and what the operator's own pod has pulled it with. */
+/** The image that the webhook injects, and the pull secrets of the operator's own pod. */
 export interface OperatorImage {
   readonly image: string;
   readonly namespace: string;
@@ -71,9 +71,9 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Adds or removes a cluster's own entries in the webhook's configuration, so that no other pod depends on the webhook.
- * The configuration belongs to the installation, and is deleted with the operator's namespace, so uninstalling removes
- * all entries.
+ * Adds or removes one cluster's entries in the webhook's configuration. The entries match only that cluster's pods, so
+ * that no other pod depends on the webhook. The configuration belongs to the installation, and is deleted with the
+ * operator's namespace, so uninstalling removes all entries.
  */
 export async function register(
   client: Client,
@@ -99,15 +99,18 @@ export async function register(
   await client.replace(CONFIGURATIONS, { ...configuration, metadata, webhooks: changed }, signal);
 }
 
-/** Sets the owner, unless another program has set one: an object with two owners outlives the deletion of either. */
+/**
+ * Sets the owner, unless another program has already set one. Kubernetes deletes an object only when all its owners are
+ * gone, so a second owner would keep it alive.
+ */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
   return owner !== undefined && isFree ? { ...metadata, ownerReferences: [owner] } : metadata;
 }
 
 /**
- * Conditions for the pods that must not be created without the webhook. A pod that has `restore` already needs it only
- * for the awaited claims.
+ * CEL conditions that match the pods which must not be created without the webhook. A pod whose template has `restore`
+ * matches only if it uses one of `awaitedClaims`.
  */
 function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[] {
   return [
@@ -166,7 +169,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
       ...(wanted.selector as LabelSelector),
       matchExpressions: [
         ...((wanted.selector as LabelSelector).matchExpressions ?? []),
-        // Exclude the operator's own pods, which with `Fail` would wait for themselves.
+        // Exclude the operator's own pods. With `failurePolicy: Fail` they could not be created until an operator runs.
         { key: 'app.kubernetes.io/component', operator: 'NotIn', values: ['safekeeper-operator'] },
       ],
     },

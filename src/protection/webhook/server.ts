@@ -33,8 +33,8 @@ const CLOSE_GRACE_MS = 2_000;
 const CONNECTIONS_MAX = 64;
 
 /**
- * The webhook server of one operator pod, leader or not. While the server cannot start, the operator heals as it does
- * without a webhook.
+ * The webhook server of one operator pod, leader or not. If the server cannot start, the operator still restores lost
+ * replicas.
  */
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
