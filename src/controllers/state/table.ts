@@ -309,8 +309,8 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // Compare the counts before the timelines of this scan are added. Otherwise new timelines could make up for lost
-    // ones in the count.
+    // Compare the number of known timelines with the number that the previous operator process counted. Do that before
+    // the timelines of this scan are added, or new timelines could make up for lost ones.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');

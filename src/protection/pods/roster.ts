@@ -91,9 +91,9 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Leaves out timelines until the roster fits into the pod's annotations. `restore` finds their baselines in the ledger,
- * and if they need a repair, a later restart does it. A timeline with a person's decision is left out last, together
- * with that decision.
+ * Shortens the roster's lists of timelines until it fits into the pod's annotations. `restore` can still read the
+ * positions of the omitted timelines from the ledger's ConfigMaps. If an omitted timeline needs a repair, it gets one
+ * at a later restart. Timelines on which a person has decided are omitted last, each together with its decision.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);
