@@ -5,6 +5,7 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { liftSeals } from '../access/discovery/lift-seals.ts';
 import { formatLifted } from '../access/discovery/lifted-seals.ts';
+import { liftLeftoverSeals } from '../../domain/next-steps/notice-steps.ts';
 import { REASONS } from '../../domain/conditions/reasons.ts';
 
 /** The most timelines and pods that the message names. */
@@ -47,21 +48,16 @@ export function describeForgottenSeals(cluster: ClusterRuntime): Alarm | undefin
   if (seals === undefined) return undefined;
   const { timelineIds, pods, areAllThereIs } = seals;
   const shown = timelineIds.slice(0, TIMELINES_SHOWN);
-  const lift = 'If their commits are no longer wanted, lift the seals';
-  const steps = pods
+  const lifts = pods
     .slice(0, PODS_SHOWN)
-    .flatMap((pod) => liftAndAnnotate(pod, areAllThereIs ? undefined : shown) ?? [])
-    .map((action, index) => ({ text: index === 0 ? lift : 'In the next pod', action }));
+    .flatMap((pod) => liftAndAnnotate(pod, areAllThereIs ? undefined : shown) ?? []);
   const where = nameAll(
     'pod',
     pods.map(({ name }) => name),
   );
   return {
     message: `${REASONS.LeftoverSeals} Timelines: ${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}.`,
-    advice:
-      steps.length > 0
-        ? steps
-        : { text: `${lift}: remove their directories`, note: 'This then stays until the pods restart.' },
+    advice: liftLeftoverSeals(lifts),
   };
 }
 

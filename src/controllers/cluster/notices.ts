@@ -11,6 +11,7 @@ import { describeForgottenSeals } from './forgotten-seals.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { sentence } from '../../base/text.ts';
 import type { Alarm } from '../../domain/advice.ts';
+import { NOTICE_STEPS } from '../../domain/next-steps/notice-steps.ts';
 
 /** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
 export const NOTICE_REASONS = [
@@ -58,14 +59,12 @@ export class Notices {
     // from an earlier operator.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
-      AnotherOperator: when(other, ({ namespace, name }) => ({
-        message: `Another operator manages this cluster as well: the one with the lease ${namespace}/${name}.`,
-        advice: { text: 'Stop one of the two, or limit it to other namespaces' },
-      })),
-      DefinitionsOutdated: when(outdated(), (message) => ({
-        message,
-        advice: { text: 'Apply the CRDs of this version' },
-      })),
+      AnotherOperator: when(
+        other,
+        ({ namespace, name }) =>
+          `Another operator manages this cluster as well: the one with the lease ${namespace}/${name}.`,
+      ),
+      DefinitionsOutdated: outdated(),
     });
   }
 
@@ -81,55 +80,60 @@ export function noticesOf(
 ): Notice[] {
   const { creations, ownership, pageservers } = cluster;
   return store(cluster, {
-    ObjectsRefused: when(creations.lastingRefusal, (refusal) => ({
-      message: `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made: ${sentence(refusal)}`,
-      advice: { text: 'Change the quota, policy or permission that refuses them' },
-    })),
-    StorageControllerSilent: when(ownership?.lastingProblem, (problem) => ({
-      message: `The storage controller gives no usable response, so no lost replica is restored: ${sentence(problem)}`,
-      advice: { text: 'Check that it runs, and that the operator reaches it at spec.storageController.url' },
-    })),
-    PageserverSilent: when(pageservers?.positions.lastingProblem, (problem) => ({
-      message: `A pageserver gives no usable response, so replicas are not compared with its position: ${sentence(problem)}`,
-      advice: { text: 'Check that it runs, and the addresses and the token in spec.pageservers' },
-    })),
-    PageserverStuck: findStuckPageserver(cluster),
-    TermAheadOfClock: when(aheadOfClock, (first) => ({
-      message: `${REASONS.TermAheadOfClock} The first such timeline: ${first}.`,
-      advice: { text: 'Check the clocks of the nodes' },
-    })),
-    LeftoverReplicas: when(leftoverCount || undefined, (count) => ({
-      message: `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines: ${count}.`,
-      advice: { text: 'To free their space, see docs/runbooks/troubleshooting.md#leftoverreplicas' },
-    })),
+    ObjectsRefused: when(
+      creations.lastingRefusal,
+      (refusal) =>
+        `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made: ${sentence(refusal)}`,
+    ),
+    StorageControllerSilent: when(
+      ownership?.lastingProblem,
+      (problem) =>
+        `The storage controller gives no usable response, so no lost replica is restored: ${sentence(problem)}`,
+    ),
+    PageserverSilent: when(
+      pageservers?.positions.lastingProblem,
+      (problem) =>
+        `A pageserver gives no usable response, so replicas are not compared with its position: ${sentence(problem)}`,
+    ),
+    PageserverStuck: describeStuckPageserver(cluster),
+    TermAheadOfClock: when(aheadOfClock, (first) => `${REASONS.TermAheadOfClock} The first such timeline: ${first}.`),
+    LeftoverReplicas: when(
+      leftoverCount || undefined,
+      (count) => `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines: ${count}.`,
+    ),
     LeftoverSeals: describeForgottenSeals(cluster),
-    RecordsIncomplete: when(cluster.timelines.ledgerProblem, (problem) => ({
-      message: `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
-      advice: { text: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps' },
-    })),
+    RecordsIncomplete: when(
+      cluster.timelines.ledgerProblem,
+      (problem) =>
+        `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
+    ),
   });
 }
 
-export function findStuckPageserver({ pageservers }: ClusterRuntime): Alarm | undefined {
+export function describeStuckPageserver({ pageservers }: ClusterRuntime): string | undefined {
   const [first] = pageservers?.positions.stuck() ?? [];
   if (first === undefined && pageservers?.positions.mayStillBeStuck !== true) return undefined;
   const which = first === undefined ? '' : ` The first such timeline: ${formatTenantTimelineId(first)}.`;
-  return {
-    message: REASONS.PageserverStuck + which,
-    advice: { text: "Read the pageserver's log, and do not restart it" },
+  return REASONS.PageserverStuck + which;
+}
+
+function when<Detail>(detail: Detail | undefined, describe: (detail: Detail) => string): string | undefined {
+  return detail === undefined ? undefined : describe(detail);
+}
+
+/** What is wrong, by reason. Only the step for leftover seals depends on more than the reason. */
+type Problems = { readonly [Key in keyof typeof NOTICE_STEPS]?: string | undefined } & {
+  readonly LeftoverSeals?: Alarm | undefined;
+};
+
+function store({ name, namespace }: Pick<ClusterRuntime, 'name' | 'namespace'>, problems: Problems): Notice[] {
+  const alarmOf = (reason: NoticeReason) => {
+    if (reason === 'LeftoverSeals') return problems[reason];
+    const message = problems[reason];
+    return message === undefined ? undefined : { message, advice: NOTICE_STEPS[reason] };
   };
-}
-
-function when<Detail>(detail: Detail | undefined, alarm: (detail: Detail) => Alarm): Alarm | undefined {
-  return detail === undefined ? undefined : alarm(detail);
-}
-
-function store(
-  { name, namespace }: Pick<ClusterRuntime, 'name' | 'namespace'>,
-  alarms: Partial<Record<NoticeReason, Alarm | undefined>>,
-): Notice[] {
-  return (Object.keys(alarms) as NoticeReason[]).flatMap((reason) => {
-    const alarm = alarms[reason];
+  return (Object.keys(problems) as NoticeReason[]).flatMap((reason) => {
+    const alarm = alarmOf(reason);
     if (alarm === undefined) return [];
     const message = storeMessage(alarm.message, alarm.advice, { namespace, cluster: name });
     return { type: reason, status: 'True', reason, message };

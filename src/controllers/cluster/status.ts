@@ -19,6 +19,7 @@ import {
   UNAVAILABLE,
 } from '../../domain/conditions/quorum-conditions.ts';
 import type { Condition, ConditionType, Reason } from '../../domain/conditions/reasons.ts';
+import { listSteps, nextSteps } from '../../domain/next-steps/cluster-steps.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
@@ -49,9 +50,9 @@ export function buildClusterStatus(
   );
   const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
   const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
-  const { advice = [], ...judged } = judgeCluster(cluster, census, object.status?.protection);
+  const { causes = [], ...judged } = judgeCluster(cluster, census, object.status?.protection);
   const address = { namespace: cluster.namespace, cluster: cluster.name };
-  const verdict = { ...judged, message: storeMessage(judged.message, advice, address) };
+  const verdict = { ...judged, message: storeMessage(judged.message, listSteps(nextSteps(causes)), address) };
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
   const found = noticesOf(cluster, census);

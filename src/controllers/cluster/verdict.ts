@@ -5,22 +5,19 @@ import { countOf, nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { RELEASE_BRAKE } from '../../domain/next-steps/timeline-steps.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import type { Assessment } from '../state/assessment.ts';
 import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { adviseCredentials, adviseIds } from '../access/connection/remedies.ts';
+import { idConflict, tokenRefused } from '../access/connection/access-causes.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
-import type { Steps } from '../../domain/advice.ts';
-import { type Cause, listSteps, nextSteps } from '../../domain/next-steps/cluster-steps.ts';
-import { KEEP_COPIES } from '../../domain/next-steps/lost-quorum.ts';
+import type { Cause } from '../../domain/next-steps/cluster-steps.ts';
 import { findForgottenSeals } from './forgotten-seals.ts';
-import { findStuckPageserver } from './notices.ts';
+import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
-  /** Follows the message. Absent where timelines or outages have their own. */
-  readonly advice?: Steps | undefined;
+  /** The steps for these follow the message. Absent where timelines or outages have their own steps. */
+  readonly causes?: readonly Cause[] | undefined;
 }
 
 /** The main conditions and the message of a scanned cluster. */
@@ -41,21 +38,17 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
     const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum.`;
     const causes: Cause[] = [{ kind: 'DisksLost', isRescuable: census.isAnyRescuable }];
     if (cluster.spec.inventory.timelines === 'None') causes.push({ kind: 'NoObjects' });
-    return { ...verdict, message, advice: listSteps(nextSteps(causes)) };
+    return { ...verdict, message, causes };
   }
   const message = `${some(rescuingCount, 'is', 'are')} being rescued.`;
-  const advice: Steps = [
-    KEEP_COPIES,
-    { text: 'Some are blocked, and', action: { kind: 'Status' }, rest: ' says by what' },
-  ];
   return counts.blocked > 0
-    ? { ...verdict, message: `Needs you: ${message}`, advice }
+    ? { ...verdict, message: `Needs you: ${message}`, causes: [{ kind: 'RescueUnderWay' }, { kind: 'RescuesBlocked' }] }
     : {
         ready: { status: 'False', reason: 'ReplicaLost' },
         reconciling: 'Rescuing',
         stalled: undefined,
         message: `At risk: ${message}`,
-        advice: KEEP_COPIES,
+        causes: [{ kind: 'RescueUnderWay' }],
       };
 }
 
@@ -94,7 +87,7 @@ function unlessPlanned(
   if (current === undefined || !isOnlyCause) return verdict;
   const what = lacking.length > 0 ? 'is away' : 'catches up';
   const message = `Restarting: safekeeper ${current} ${what}, as planned.`;
-  return { ...verdict, reconciling: 'Restarting', message, advice: { text: 'Stop no other one until it is back' } };
+  return { ...verdict, reconciling: 'Restarting', message, causes: [{ kind: 'PlannedRestart' }] };
 }
 
 /** Safekeepers that respond to the operator, but that a compute may not find by their name. */
@@ -115,12 +108,13 @@ function judgeFaults(
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
-    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}.`, adviseIds(cluster.spec, conflict.state));
+    const problem = idConflict(cluster.spec, conflict.state);
+    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}.`, { kind: 'NoAccess', problem });
   }
   const refused = views.find(({ state }) => state.kind === 'Refused');
   if (refused?.state.kind === 'Refused') {
-    const advice = adviseCredentials(cluster.spec);
-    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}.`, advice);
+    const cause = { kind: 'NoAccess', problem: tokenRefused(cluster.spec) } as const;
+    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}.`, cause);
   }
   if (cluster.credentialProblem !== undefined) {
     const { message } = cluster.credentialProblem;
@@ -131,17 +125,14 @@ function judgeFaults(
   const { ownership } = cluster;
   if (ownership?.problem?.kind === 'Refused') {
     const message = `the storage controller refuses the operator: ${ownership.problem.message}.`;
-    return needsYou('CredentialsInvalid', message, {
-      text: 'Renew or set spec.storageController.tokenSecretRef',
-      note: 'Until then nothing is restored.',
-    });
+    return needsYou('CredentialsInvalid', message, { kind: 'NoAccess', problem: { kind: 'ControllerRefuses' } });
   }
   const areAway = areTooManyAway({
     safekeeperCount: views.length,
     unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
-  if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake, RELEASE_BRAKE);
+  if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake, { kind: 'StormBrake' });
   if (unnamedCount > 0) return allDisksEmpty(unnamedCount);
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const unreachable = describeAbsent(cluster, views, outages);
@@ -152,7 +143,7 @@ function judgeFaults(
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
       message: `${lead}: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
-      advice: adviseStop(replacedInRestore(cluster)),
+      causes: replacedStarts(cluster),
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
@@ -191,14 +182,14 @@ function judgeRedundant(
       message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or the replica there has not caught up. ${figures}.`,
     };
   }
-  const stuck = findStuckPageserver(cluster);
-  if (stuck !== undefined) return needsYou('PageserverStuck', stuck.message, stuck.advice);
+  const stuck = describeStuckPageserver(cluster);
+  if (stuck !== undefined) return needsYou('PageserverStuck', stuck, { kind: 'PageserverStuck' });
   const seals = findForgottenSeals(cluster);
   if (seals?.areAllThereIs === true)
     return needsYou(
       'LeftoverSeals',
       'all timelines on the disks are sealed and unknown to the operator, so no compute can start on them.',
-      { text: 'The condition LeftoverSeals says how to lift them' },
+      { kind: 'OnlySealsLeft' },
     );
   const sealed =
     seals === undefined ? '' : ' Not counted: sealed timelines that the operator does not know (LeftoverSeals).';
@@ -228,10 +219,7 @@ export function describeUnavailable(count: number): string {
 
 function allDisksEmpty(count: number): ClusterVerdict {
   const message = `all safekeepers were empty when the operator came back, and had ${count} timelines or more before.`;
-  return needsYou('AllReplicasLost', message, {
-    text: 'Keep their old disks and volumes, and bring them back (docs/runbooks/lost-timelines.md)',
-    note: 'If the timelines were deleted on purpose, delete this SafekeeperCluster and create it again.',
-  });
+  return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
 /** Replaced safekeepers whose pods still run `restore`. They wait there for ever, and no longer count as expected. */
@@ -241,10 +229,9 @@ function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] 
   );
 }
 
-function adviseStop([id]: readonly SafekeeperId[]): Steps | undefined {
-  return id === undefined
-    ? undefined
-    : { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` };
+function replacedStarts(cluster: ClusterRuntime): Cause[] {
+  const [id] = replacedInRestore(cluster);
+  return id === undefined ? [] : [{ kind: 'ReplacedSafekeeperStarts', id: Number(id) }];
 }
 
 /** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
@@ -348,13 +335,13 @@ function waitReason(reasons: readonly Reason[]): Reason {
   return reasons.includes('GracePeriod') ? 'GracePeriod' : (reasons[0] ?? 'Observing');
 }
 
-export function needsYou(reason: Reason, message: string, advice?: Steps): ClusterVerdict {
+export function needsYou(reason: Reason, message: string, cause?: Cause): ClusterVerdict {
   return {
     ready: { status: 'False', reason },
     reconciling: undefined,
     stalled: reason,
     message: `Needs you: ${message}`,
-    advice,
+    causes: cause === undefined ? undefined : [cause],
   };
 }
 

@@ -5,7 +5,6 @@ import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { PodRestart } from '../../domain/next-steps/restart.ts';
 import * as table from '../../domain/next-steps/timeline-steps.ts';
-import { troubleOf } from '../../domain/recovery/plan.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import { isWitness } from '../../domain/replicas/replica-state.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
@@ -36,7 +35,9 @@ export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address
  */
 export function tell(outcome: Outcome, address: Address, facts: () => Facts = () => ({})): Told {
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return { outcome };
-  const { advice } = table.nextStepOf({ ...troubleOf(outcome), ...facts(), hasObject: address.object !== undefined });
+  const { reason, cause } = outcome;
+  const own = outcome.kind === 'Wait' ? { stalled: outcome.stalled } : { remedy: outcome.remedy };
+  const { advice } = table.nextStepOf({ reason, cause, ...own, ...facts(), hasObject: address.object !== undefined });
   if (advice === undefined) return { outcome };
   const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
   return { outcome: { ...outcome, message }, advice };

@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { blocked, type Plan } from '../../domain/recovery/plan.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { adviseCredentials, adviseIds } from '../access/connection/remedies.ts';
+import { idConflict, tokenRefused } from '../access/connection/access-causes.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -124,11 +124,11 @@ function configurationProblem(
     if (view === undefined) continue;
     if (view.state.kind === 'IdConflict') {
       const message = `${view.state.problem}, so safekeeper ${id} is not used.`;
-      return { kind: 'Problem', reason: 'SafekeeperIdConflict', message, advice: adviseIds(spec, view.state) };
+      return { kind: 'Problem', reason: 'SafekeeperIdConflict', message, cause: idConflict(spec, view.state) };
     }
     if (view.state.kind === 'Refused') {
       const message = `Safekeeper ${id} refuses the operator's credentials: ${view.state.problem}.`;
-      return { kind: 'Problem', reason: 'CredentialsInvalid', message, advice: adviseCredentials(spec) };
+      return { kind: 'Problem', reason: 'CredentialsInvalid', message, cause: tokenRefused(spec) };
     }
   }
   return undefined;

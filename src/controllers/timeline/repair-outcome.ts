@@ -74,7 +74,7 @@ export function judgeRepair(
 function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailure): Outcome {
   const message = `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help.`;
   const isSealed = outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed';
-  const told = isSealed ? blocked('ReplicaSealed', message, 'RestartSafekeeper', outcome.advice) : outcome;
+  const told = isSealed ? blocked('ReplicaSealed', message, 'RestartSafekeeper', outcome.cause) : outcome;
   return { ...told, message, repairCause: { kind: 'RestoreFails', id } };
 }
 

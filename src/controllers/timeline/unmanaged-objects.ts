@@ -133,10 +133,7 @@ export class UnmanagedObjects {
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all objects that its inventory made'),
-          advice: {
-            text: 'No timeline is deleted with its object',
-            action: { kind: 'DeleteObjects', selector: `${labels.cluster}=${name}` },
-          },
+          cause: { kind: 'ClusterGone', selector: `${labels.cluster}=${name}` },
         }
       : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };
   }

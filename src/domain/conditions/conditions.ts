@@ -5,8 +5,7 @@ import { available, quorumIntact } from './quorum-conditions.ts';
 import { type Condition, type ConditionType, type Reason, REASONS, type Remedy } from './reasons.ts';
 import { ATTEMPTS_BEFORE_STALLED } from '../recovery/recovery-policy.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
-import type { Advice } from '../advice.ts';
-import type { RepairCause } from '../next-steps/timeline-steps.ts';
+import type { PlanCause, RepairCause } from '../next-steps/timeline-steps.ts';
 
 /** A problem with the resource itself, found before any replica is judged. */
 export type ResourceProblem = Extract<
@@ -53,7 +52,7 @@ export type Outcome =
       readonly reason: ResourceProblem;
       readonly message: string;
       readonly remedy?: Remedy;
-      readonly advice?: Advice;
+      readonly cause?: PlanCause;
     };
 
 /** The event for people when the outcome changes. */

@@ -44,11 +44,7 @@ export function planDeletion(
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
   const what = `Safekeeper ${deleters[0]}${orController} reported that the timeline was deleted, so nothing is restored.`;
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
-  return blocked('TimelineDeleted', what, undefined, {
-    text: `If the deletion was intended, delete the timeline on safekeeper ${left.join(' and ')}, too`,
-    action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
-    note: 'Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.',
-  });
+  return blocked('TimelineDeleted', what, undefined, { kind: 'PartlyDeleted', left });
 }
 
 /**

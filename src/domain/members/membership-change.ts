@@ -8,9 +8,7 @@ import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
 import type { Replica } from '../replicas/replica-state.ts';
-import { type Advice, MENTIONS } from '../advice.ts';
-
-const FINISH = 'Finish or repeat the membership change';
+import type { HandCause } from '../next-steps/by-hand.ts';
 
 /** A configuration that some of its members have not received. */
 export interface MissedMembership {
@@ -80,20 +78,17 @@ export function planPendingMembership(
   members: Members,
   replicas: readonly Replica[],
   message: string,
-  advice?: Advice,
+  cause?: HandCause,
 ): Plan {
   if (unchangedForMs(input, members) >= input.policy.unknownTimeoutMs) {
-    if (advice !== undefined) return blocked('GenerationConflict', message, undefined, advice);
+    if (cause !== undefined) return blocked('GenerationConflict', message, undefined, cause);
     const missed = missedMembership(input.observation, members, replicas);
     if (missed === undefined) return unfinished(input, members, message);
     return blocked(
       'GenerationConflict',
       `${message} The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it.`,
       'SendMembership',
-      {
-        text: `Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there`,
-        action: { kind: 'Request', method: 'PUT', rest: '/membership' },
-      },
+      { kind: 'ChangeMissed', knownBy: missed.knownBy },
     );
   }
   const due = dueDelivery(input, members, replicas);
@@ -125,23 +120,14 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
   );
 }
 
-/**
- * The plan that reports an unfinished change of members: which safekeepers it is about, since when, and how to end it.
- */
+/** The plan that reports an unfinished change of members: which safekeepers it is about, and since when. */
 function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
-  if (added === undefined) return blocked('GenerationConflict', message, undefined, { text: FINISH });
+  const cause = { kind: 'ChangeUnfinished', target: added } as const;
+  if (added === undefined) return blocked('GenerationConflict', message, undefined, cause);
   const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
-  const advice = { ...finishChange(added), note: `Or abort the change with ${MENTIONS.abortMigration}.` };
   const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer.`;
-  return blocked('GenerationConflict', `${message} ${what}`, undefined, advice);
-}
-
-export function finishChange(target: readonly SafekeeperId[]): Advice {
-  return {
-    text: `${FINISH}. Send this to the storage controller until it returns 200`,
-    action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${target.join(', ')}]}` },
-  };
+  return blocked('GenerationConflict', `${message} ${what}`, undefined, cause);
 }
 
 /**

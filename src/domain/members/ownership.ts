@@ -1,7 +1,7 @@
-import { type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 import type { Members } from './members.ts';
-import { finishChange, planPendingMembership } from './membership-change.ts';
+import type { HandCause } from '../next-steps/by-hand.ts';
+import { planPendingMembership } from './membership-change.ts';
 import { type Generation, INVALID_GENERATION } from '../membership.ts';
 import type { OwnershipEvidence, Placement } from '../observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
@@ -44,10 +44,7 @@ export function controllerObjection(
         'TimelineDeleted',
         'The storage controller reports that the tenant does not have this timeline any more. It is not restored.',
         undefined,
-        {
-          text: 'If the other safekeepers keep it, send them this',
-          action: DELETE_REPLICA,
-        },
+        { kind: 'DeletedAtController' },
       );
     case 'NoAnswer':
       return wait(
@@ -88,34 +85,26 @@ function objectionByPlacement(
   // Ignore generation 1: the controller also gives it to imported timelines, whose safekeepers have no configuration.
   if (placement.generation > Math.max(seen, 1)) {
     const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of it yet (generation ${placement.generation} instead of ${seen}).`;
-    return planPendingMembership(input, members, replicas, message, adviseCatchingUp(replicas, placement));
+    return planPendingMembership(input, members, replicas, message, unknownChange(replicas, placement));
   }
   if (safekeepersOf(placement).includes(lost.id)) return undefined;
-  const text =
+  const cause: HandCause =
     seen === 0
-      ? `Set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
-      : 'Repeat the migration that the storage controller did last';
+      ? { kind: 'MembersDiffer', declaredIn: input.sources.declaredIn ?? 'spec.members', members: placement.members }
+      : { kind: 'ConfigurationDiffers' };
   return blocked(
     'GenerationConflict',
     `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}.`,
     undefined,
-    { text },
+    cause,
   );
 }
 
-/**
- * Advice for safekeepers that have an older configuration than the storage controller. The controller does not repeat a
- * change that it has finished, even if all disks that knew of it were rolled back.
- */
-function adviseCatchingUp(replicas: readonly Replica[], { generation, members, newMembers }: Placement): Advice {
-  const holder = replicas.find((replica) => isWitness(replica) && members.includes(replica.id));
-  if (newMembers !== undefined || holder === undefined) return finishChange(newMembers ?? members);
-  return {
-    ...finishChange(members),
-    note:
-      'If that changes nothing while all of these run, their disks have gone back in time, and later commits may be lost. ' +
-      `To go on without those, give safekeeper ${holder.id} generation ${generation} with the members ${joined(members)} by ${MENTIONS.putMembership}.`,
-  };
+/** The cause if the safekeepers have an older configuration than the storage controller. */
+function unknownChange(replicas: readonly Replica[], { generation, members, newMembers }: Placement): HandCause {
+  const holder = replicas.find((replica) => isWitness(replica) && members.includes(replica.id))?.id;
+  const finished = newMembers !== undefined || holder === undefined ? undefined : { generation, holder };
+  return { kind: 'ChangeUnknown', target: newMembers ?? members, finished };
 }
 
 function describePlacement({ members, newMembers }: Placement): string {

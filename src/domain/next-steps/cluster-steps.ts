@@ -1,6 +1,8 @@
 import { countOf, nameAll } from '../../base/text.ts';
 import { type Advice, MAKE_OBJECTS } from '../advice.ts';
+import { type AccessCause, restoreAccess } from './access-steps.ts';
 import { BRING_DISK_BACK, KEEP_COPIES, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
+import { NOTICE_STEPS } from './notice-steps.ts';
 import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
 import { type Alternative, isAlternative, marked, splitMarked, type Way } from './way.ts';
@@ -15,12 +17,17 @@ export interface Quote {
 
 /** What each kind of cause has to tell. `who` names timelines. */
 interface Causes {
+  NoAccess: { readonly problem: AccessCause };
   NoPods: { readonly wereSeen: boolean };
   NodeDown: { readonly outage: NodeOutage };
   /** `pods` is empty unless all are known. */
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
   Unlisted: { readonly id: number };
   PodUnknown: Quote;
+  /** Its pod waits in `restore` for ever. */
+  ReplacedSafekeeperStarts: { readonly id: number };
+  PlannedRestart: object;
+  RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
   /** The obstacle to a rescue that has not begun. */
   RescueRefused: Quote;
@@ -32,9 +39,15 @@ interface Causes {
     readonly isDiskExpected: boolean;
   };
   RescueBlocked: Quote;
+  /** For the cluster's message, which quotes no timeline. */
+  RescuesBlocked: object;
   RestoreWaits: { readonly ids: readonly number[]; readonly pod: string | undefined };
-  AllDisksEmpty: { readonly count: number };
+  /** Not even the names of their timelines are known. */
+  AllDisksEmpty: object;
+  TimelinesMissing: { readonly count: number };
   StormBrake: object;
+  PageserverStuck: object;
+  OnlySealsLeft: object;
   ClusterStalled: { readonly text: string };
   /** Without `selector` it is one timeline. */
   ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
@@ -86,6 +99,7 @@ function quote({ text, command }: Quote): Quoting<Way>[] {
  * that gives something up returns an {@link Alternative}.
  */
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
+  NoAccess: ({ problem }) => [restoreAccess(problem)],
   // A pod that is gone cannot be described, so the command lists the refusals.
   NoPods: ({ wereSeen }) => [
     {
@@ -107,6 +121,11 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   },
   Unlisted: ({ id }) => [{ text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it has its disk` }],
   PodUnknown: quote,
+  ReplacedSafekeeperStarts: ({ id }) => [
+    { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` },
+  ],
+  PlannedRestart: () => [{ text: 'Stop no other one until it is back' }],
+  RescueUnderWay: () => [],
   DisksLost: ({ isRescuable }, all) => {
     const isExplained = has(all, 'RescueRefused', 'RescueBlocked') || all.some(asksForConsent);
     return [
@@ -130,19 +149,28 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
           },
         ],
   RescueBlocked: quote,
+  RescuesBlocked: () => [{ text: 'Some are blocked, and', action: { kind: 'Status' }, rest: ' says by what' }],
   RestoreWaits: ({ ids, pod }) => [
     {
       text: `The log of restore says what ${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for`,
       action: pod === undefined ? undefined : { kind: 'Logs', pod, container: 'restore' },
     },
   ],
-  AllDisksEmpty: ({ count }) => [
+  AllDisksEmpty: () => [
+    {
+      text: "Keep the safekeepers' old disks and volumes, and bring them back (docs/runbooks/lost-timelines.md)",
+      note: 'If the timelines were deleted on purpose, delete this SafekeeperCluster and create it again.',
+    },
+  ],
+  TimelinesMissing: ({ count }) => [
     {
       text: `Keep the old disks: ${countOf(count, 'timeline is', 'timelines are')} lost on all safekeepers`,
       action: { kind: 'DescribeCluster' },
     },
   ],
-  StormBrake: () => [{ ...RELEASE_BRAKE, text: `StormBrake: ${RELEASE_BRAKE.text}` }],
+  StormBrake: () => [RELEASE_BRAKE],
+  PageserverStuck: () => [NOTICE_STEPS.PageserverStuck],
+  OnlySealsLeft: () => [{ text: 'The condition LeftoverSeals says how to lift them' }],
   ClusterStalled: ({ text }) => [{ text, action: { kind: 'DescribeCluster' } }],
   ApprovalNeeded: ({ who, selector }) => [
     {
@@ -197,7 +225,7 @@ export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<Abo
   const alternatives = ways.filter((way): way is typeof way & Alternative => isAlternative(way));
   const [first, ...later] = ways.filter((way) => !isAlternative(way));
   return {
-    caution: has(causes, 'DisksLost') ? KEEP_COPIES : undefined,
+    caution: has(causes, 'DisksLost', 'RescueUnderWay') ? KEEP_COPIES : undefined,
     // An alternative never stands alone.
     recommended: first ?? (alternatives.length === 0 ? undefined : BRING_DISK_BACK),
     alternatives,
@@ -207,10 +235,11 @@ export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<Abo
 
 /** The steps in the order in which people read them, each marked as what it is. */
 export function listSteps<About>({ caution, recommended, alternatives, later }: NextSteps<About>): Step<About>[] {
-  if (recommended === undefined) return [];
+  const cautions = caution === undefined ? [] : [caution];
+  if (recommended === undefined) return cautions;
   const lead = (words: string, step: Step<About>) => ({ ...step, text: `${words}: ${step.text}` });
   return [
-    ...(caution === undefined ? [] : [caution]),
+    ...cautions,
     alternatives.length + later.length === 0 ? recommended : lead('Recommended', recommended),
     ...alternatives.map(marked),
     ...later.map((step) => lead('Afterwards', step)),

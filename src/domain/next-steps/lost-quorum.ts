@@ -1,15 +1,15 @@
 import type { Action, Advice } from '../advice.ts';
 import type { Alternative } from './way.ts';
 
-/** What a plan returns instead of advice if only a person can accept a loss. `note` has whole sentences about this case. */
+/** The cause that a plan returns if only a person can accept a loss. `note` has whole sentences about this case. */
 export interface LostQuorum {
-  readonly cause: 'DisksLost' | 'TwoHistories';
+  readonly kind: 'DisksLost' | 'TwoHistories';
   readonly note?: string | undefined;
 }
 
 /** The cause for which the table of next steps offers a rescue. */
 export function disksLost(note?: string): LostQuorum {
-  return { cause: 'DisksLost', note };
+  return { kind: 'DisksLost', note };
 }
 
 export const KEEP_COPIES: Advice = {

@@ -2,11 +2,15 @@ import type { Action, Advice } from '../advice.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
+import { type HandCause, workFor } from './by-hand.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
 import { type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
 import { marked } from './way.ts';
 
 // The table that says what a person should do about one timeline.
+
+/** What the rule that has found the trouble knows of it. */
+export type PlanCause = LostQuorum | HandCause;
 
 /** Why a bad replica has not been replaced yet. */
 export type RepairCause = { readonly id: SafekeeperId } & (
@@ -36,12 +40,10 @@ export interface TimelineTrouble {
   /** Set if the operator waits, and waiting alone no longer helps. */
   readonly stalled?: Reason | undefined;
   readonly remedy?: Remedy | undefined;
-  readonly lostQuorum?: LostQuorum | undefined;
+  readonly cause?: PlanCause | undefined;
   readonly repair?: RepairCause | undefined;
   /** Of the safekeeper in `repair`. Undefined if safekeepers do not run in pods. */
   readonly restart?: PodRestart | undefined;
-  /** Work on a disk, or a request to Neon, that only the rule which found the trouble can describe. */
-  readonly byHand?: Advice | undefined;
   readonly hasObject: boolean;
   /** Whether `rescue` would begin its plan as it is. */
   readonly isRescuable?: boolean;
@@ -90,19 +92,19 @@ const ROWS = {
   ReadRestoreLog: (trouble) =>
     trouble.repair?.kind === 'RestartsKeepFailing' &&
     readLog(trouble, 'See the log of its restore container', 'restore'),
-  RemoveCauseAndRestart: ({ repair, restart, byHand }) =>
+  RemoveCauseAndRestart: ({ repair, restart, cause }) =>
     repair?.kind === 'RestoreFails' &&
     restart !== undefined &&
-    restartPod(restart, byHand, 'Remove the cause, and restart its pod'),
-  RestartEarlier: ({ repair, restart, byHand }) =>
+    restartPod(restart, byHand(cause), 'Remove the cause, and restart its pod'),
+  RestartEarlier: ({ repair, restart, cause }) =>
     repair?.kind === 'RestartPaused' &&
     restart?.refusals.length === 0 &&
-    restartPod(restart, byHand, 'You can do it earlier'),
+    restartPod(restart, byHand(cause), 'You can do it earlier'),
   LeaveToOperator: ({ repair }) => (repair?.kind === 'RestartPaused' || repair?.kind === 'RestartDue') && 'Nothing',
-  RestartPod: ({ restart, byHand }) => restart !== undefined && restartPod(restart, byHand),
-  Rescue: ({ lostQuorum, hasObject, isRescuable }) =>
-    lostQuorum !== undefined && adviseOnLoss(lostQuorum, hasObject && isRescuable === true),
-  WorkByHand: ({ byHand }) => byHand,
+  RestartPod: ({ restart, cause }) => restart !== undefined && restartPod(restart, byHand(cause)),
+  Rescue: ({ cause, hasObject, isRescuable }) =>
+    isLostQuorum(cause) && adviseOnLoss(cause, hasObject && isRescuable === true),
+  WorkByHand: ({ cause }) => byHand(cause),
   UndoReplacements: ({ stalled, replacedMajority }) =>
     stalled === 'ReplicaUnreachable' && replacedMajority !== undefined && undoReplacements(replacedMajority),
   DeleteObject: ({ remedy }) =>
@@ -135,10 +137,18 @@ export function nextStepOf(trouble: TimelineTrouble): { readonly row?: TimelineR
   return {};
 }
 
-/** A timeline's status stores one command, so the harmless step and its alternative are one piece of advice. */
-function adviseOnLoss({ cause, note }: LostQuorum, isRescuable: boolean): Advice {
+function isLostQuorum(cause: PlanCause | undefined): cause is LostQuorum {
+  return cause?.kind === 'DisksLost' || cause?.kind === 'TwoHistories';
+}
+
+function byHand(cause: PlanCause | undefined): Advice | undefined {
+  return cause === undefined || isLostQuorum(cause) ? undefined : workFor(cause);
+}
+
+/** The harmless step and the rescue are one piece of advice, because automation finds the rescue in `status.advice.command`. */
+function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice {
   const [lead, { text, action }] =
-    cause === 'TwoHistories'
+    kind === 'TwoHistories'
       ? ['Keep pageservers running. A rescue keeps the history that the pageserver has', offerRescue(isRescuable)]
       : [`Keep computes and pageservers running. ${BRING_DISK_BACK.text}`, marked(rescueInstead(isRescuable))];
   return { text: `${lead}. ${text}`, action, note };
@@ -155,9 +165,9 @@ export function setRecovery(owner: SettingOwner | undefined, field: 'mode' | 'fe
   return { kind: owner === 'Timeline' ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
 }
 
-function readLog({ restart, byHand }: TimelineTrouble, text: string, container?: string): Advice {
+function readLog({ restart, cause }: TimelineTrouble, text: string, container?: string): Advice {
   const pod = restart?.pod;
-  return { text, action: pod === undefined ? undefined : { kind: 'Logs', pod, container }, note: byHand?.note };
+  return { text, action: pod === undefined ? undefined : { kind: 'Logs', pod, container }, note: byHand(cause)?.note };
 }
 
 function undoReplacements(gone: readonly SafekeeperId[]): Advice {

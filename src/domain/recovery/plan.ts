@@ -11,9 +11,8 @@ import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
 import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
-import { type Advice, ANYWHERE, describeAdvice } from '../advice.ts';
-import type { LostQuorum } from '../next-steps/lost-quorum.ts';
-import { nextStepOf, type TimelineTrouble } from '../next-steps/timeline-steps.ts';
+import { ANYWHERE, describeAdvice } from '../advice.ts';
+import { nextStepOf, type PlanCause } from '../next-steps/timeline-steps.ts';
 
 /** The ids of proposals that a person has approved or forced by annotation. */
 export interface Decisions {
@@ -158,10 +157,10 @@ export interface Probe {
 
 /** What the table in next-steps gets from a plan that waits or is blocked. People see only the table's answer. */
 interface Advised {
-  /** The cause, or else work by hand that only this plan can describe. */
-  readonly advice?: LostQuorum | Advice | undefined;
+  /** What the table has to know beside the reason. */
+  readonly cause?: PlanCause | undefined;
   /**
-   * Set if the advice is to restart this safekeeper. For a pod, the advice is given only if
+   * Set if a restart of this safekeeper ends the cause. For a pod, the restart is advised only if
    * protection/disruptions/gate.ts allows it.
    */
   readonly restart?: { readonly id: SafekeeperId; readonly needsRestore: boolean };
@@ -230,26 +229,16 @@ export function blocked(
   reason: BlockedReason,
   message: string,
   remedy?: Remedy,
-  advice?: Advised['advice'],
+  cause?: PlanCause,
 ): Extract<Plan, { kind: 'Blocked' }> {
-  return { kind: 'Blocked', reason, message, proposal: undefined, remedy, advice };
-}
-
-/** What the plan alone knows of its trouble. */
-export function troubleOf({
-  reason,
-  stalled,
-  remedy,
-  advice,
-}: Pick<TimelineTrouble, 'reason' | 'stalled' | 'remedy'> & Advised) {
-  const cause = advice !== undefined && 'cause' in advice ? { lostQuorum: advice } : { byHand: advice };
-  return { reason, stalled, remedy, ...cause };
+  return { kind: 'Blocked', reason, message, proposal: undefined, remedy, cause };
 }
 
 /** The message with its advice, for callers that know no Kubernetes object. */
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
-  if (plan.advice === undefined) return plan.message;
+  const { reason, cause } = plan;
+  if (cause === undefined) return plan.message;
   // Such callers cannot know what a rescue needs. The command `rescue` says that itself.
-  const { advice = [] } = nextStepOf({ ...troubleOf(plan), hasObject: true, isRescuable: true });
+  const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

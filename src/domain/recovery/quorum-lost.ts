@@ -24,7 +24,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
     'QuorumLost',
     `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
     'Rescue',
-    { cause: 'TwoHistories' },
+    { kind: 'TwoHistories' },
   );
 }
 

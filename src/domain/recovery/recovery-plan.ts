@@ -316,7 +316,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     reason: 'QuorumLost',
     proposal,
     message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
-    advice: disksLost(
+    cause: disksLost(
       `For this replica alone, the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
         describeUnchecked(input) +
         describeLifting(input, lost.id) +

@@ -23,7 +23,7 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
   if (answer.seal === 'Unmanaged' || input.policy.mode !== 'Automatic') {
     return {
-      ...blocked('ReplicaSealed', message, 'RestartSafekeeper', { text: `Restart safekeeper ${id} with restore` }),
+      ...blocked('ReplicaSealed', message, 'RestartSafekeeper', { kind: 'Sealed', id }),
       repair,
     };
   }

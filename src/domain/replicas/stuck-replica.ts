@@ -47,15 +47,13 @@ export function planStuck(
   // Wait before reporting the replica as stuck: a safekeeper that was away gets its WAL within seconds of its return.
   const untilMs = first.sinceMs + policy.unknownTimeoutMs;
   if (nowMs < untilMs) return { kind: 'Settled', untilMs };
-  const note =
-    first.compute === 'None' ? 'If no compute connects then, check that neon.safekeepers names it.' : undefined;
   return {
     kind: 'Blocked',
     reason: 'ReplicaStuck',
     stuck: first.id,
     proposal: undefined,
     message: `Safekeeper ${first.id} responds, but has accepted no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more.`,
-    advice: { text: `Check its log and its disk, and restart safekeeper ${first.id}`, note },
+    cause: { kind: 'Stuck', id: first.id, hasCompute: first.compute !== 'None' },
     restart: { id: first.id, needsRestore: false },
   };
 }

@@ -6,13 +6,15 @@ import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, probationMs } from '../recovery/recovery-rules.ts';
 import { isBarred, planRefill } from './refill.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
-import { MENTIONS } from '../advice.ts';
+import type { HandCause } from '../next-steps/by-hand.ts';
+
+type BadReplica = Extract<HandCause, { kind: 'BadReplica' }>;
 
 /** The plan for replicas that exist but are unusable, when none is lost. Those that endanger commits come first. */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
   const areObvious = members.membership.generation > 0 || input.sources.cluster?.length === USUAL_MEMBER_COUNT;
-  const flags = areObvious ? '' : ` with --members ${members.all.join()}`;
+  const named = areObvious ? undefined : members.all;
   const hollow = first('Hollow');
   if (hollow !== undefined) {
     const refill = planRefill(input, members, replicas, hollow);
@@ -27,26 +29,22 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       : 'It votes with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
-      ...repairOf(hollow, flags, describePrevention(hollow, members)),
+      ...repairOf(hollow, named, originOf(hollow, members)),
     };
   }
   const corrupt = first('Corrupt');
   if (corrupt !== undefined) {
     return {
       ...blocked('ReplicaCorrupt', `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it.`),
-      ...repairOf(corrupt, flags, 'If only a copy was interrupted, the safekeeper loads it at any start.'),
+      ...repairOf(corrupt, named, 'PerhapsCopy'),
     };
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
     const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
-    const plan = { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, flags) };
+    const plan = { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, named) };
     if (hasWitnessBound(members, witnessesOf(replicas))) return plan;
-    // Do not advise a repair: `restore` has too few witnesses for a copy, and commits may need this replica.
-    return {
-      ...plan,
-      advice: { text: `Keep safekeeper ${damaged.id} running. Its repair needs the members that are away` },
-    };
+    return { ...plan, cause: { kind: 'RepairLacksWitnesses', id: damaged.id } };
   }
   return undefined;
 }
@@ -67,24 +65,20 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   const { id } = halfway;
   const message = `Safekeeper ${id} does not load its new copy of the timeline, because the request for it was interrupted.`;
   return {
-    ...blocked('ReplicaCorrupt', message, 'RestartSafekeeper', { text: `Restart safekeeper ${id}` }),
+    ...blocked('ReplicaCorrupt', message, 'RestartSafekeeper', { kind: 'CopyNotLoaded', id }),
     restart: { id, needsRestore: false },
   };
 }
 
-function repairOf({ id }: Replica, flags: string, note?: string) {
-  const text = `Stop safekeeper ${id}, run ${MENTIONS.restoreRepair} for this timeline${flags} on its disk, and start it again`;
-  return { advice: { text, note }, restart: { id, needsRestore: true } };
+function repairOf({ id }: Replica, members: BadReplica['members'], origin?: BadReplica['origin']) {
+  return { cause: { kind: 'BadReplica', id, members, origin }, restart: { id, needsRestore: true } } as const;
 }
 
 /**
- * Advice on how to keep computes from creating empty replicas. Empty if the replica has the timeline's configuration,
- * because it is then an old replica that was put back, and no compute has created it.
+ * Why a compute could create the empty replica. Undefined if the replica has the timeline's configuration, because it
+ * is then an old replica that was put back, and no compute has created it.
  */
-function describePrevention(hollow: Replica, members: Members): string {
-  if (members.membership.generation === 0) {
-    return 'Use membership generations, so that computes cannot create timelines.';
-  }
-  if (!isBarred(hollow, members)) return '';
-  return 'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.';
+function originOf(hollow: Replica, members: Members): BadReplica['origin'] {
+  if (members.membership.generation === 0) return 'NoGenerations';
+  return isBarred(hollow, members) ? 'ComputeIgnoresGenerations' : undefined;
 }

@@ -113,7 +113,10 @@ function waitingRestores({ cluster }: ClusterFacts, context: ViewContext): Found
 /** Problems of the cluster itself, and of timelines that are not among the groups. */
 function clusterProblems({ cluster, groups }: ClusterFacts, context: ViewContext): Found[] {
   const { conditions, timelines, missing } = cluster.status ?? {};
-  if (missing !== undefined) return [{ kind: 'AllDisksEmpty', count: missing.count }];
+  if (missing !== undefined)
+    return [
+      missing.names.length === 0 ? { kind: 'AllDisksEmpty' } : { kind: 'TimelinesMissing', count: missing.count },
+    ];
   const stalled = findCondition(conditions, 'Stalled');
   // A rescue passes the brake.
   const isCovered = (group: TimelineGroup) =>

@@ -32,10 +32,7 @@ test('the command for unknown members never leaves out a member that lost its re
 });
 
 test('an advised request names the timeline, also behind a long message', () => {
-  const advice = {
-    text: 'Send this',
-    action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
-  } as const;
-  const { message } = tell(blocked('TimelineDeleted', 'x'.repeat(5_000), undefined, advice), ADDRESS).outcome;
-  expect(message.slice(0, 2_048)).toContain('Send this: `DELETE /v1/tenant/a1/timeline/b2?only_local=true`.');
+  const cause = { kind: 'DeletedAtController' } as const;
+  const { message } = tell(blocked('TimelineDeleted', 'x'.repeat(5_000), undefined, cause), ADDRESS).outcome;
+  expect(message.slice(0, 2_048)).toContain('send them this: `DELETE /v1/tenant/a1/timeline/b2?only_local=true`.');
 });

@@ -40,7 +40,7 @@ test('a timeline that has moved away is not restored, and the message names its 
     kind: 'Blocked',
     reason: 'GenerationConflict',
     message: expect.stringMatching(/to safekeepers 1, 2, 4, .* not restored on safekeeper 3\./) as string,
-    advice: { text: 'Set spec.members to [1, 2, 4]' },
+    cause: { kind: 'MembersDiffer', declaredIn: 'spec.members', members: [id(1), id(2), id(4)] },
   });
 });
 

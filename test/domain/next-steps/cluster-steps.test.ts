@@ -34,6 +34,8 @@ const CAUSES: Cause[] = [
   ),
   { kind: 'Unreachable', ids: [3], pods: [] },
   { kind: 'Unlisted', id: 3 },
+  { kind: 'ReplacedSafekeeperStarts', id: 3 },
+  { kind: 'NoAccess', problem: { kind: 'ControllerRefuses' } },
   { kind: 'DisksLost', isRescuable: true },
   { kind: 'DisksLost', isRescuable: false },
   consent(true),
@@ -52,8 +54,22 @@ const CAUSES: Cause[] = [
       'Notice',
     ] as const
   ).map((kind) => ({ kind, ...QUOTE })),
-  ...(['AllDisksEmpty', 'BlockedNotShown', 'ComputesNeedList'] as const).map((kind) => ({ kind, count: 2 })),
-  ...(['StormBrake', 'NoObjects', 'ClusterPaused', 'Unprotected', 'Unexplained'] as const).map((kind) => ({ kind })),
+  ...(['TimelinesMissing', 'BlockedNotShown', 'ComputesNeedList'] as const).map((kind) => ({ kind, count: 2 })),
+  ...(
+    [
+      'AllDisksEmpty',
+      'PlannedRestart',
+      'RescueUnderWay',
+      'RescuesBlocked',
+      'PageserverStuck',
+      'OnlySealsLeft',
+      'StormBrake',
+      'NoObjects',
+      'ClusterPaused',
+      'Unprotected',
+      'Unexplained',
+    ] as const
+  ).map((kind) => ({ kind })),
 ];
 /** Every one, two and three of them. */
 const TROUBLES = CAUSES.flatMap((a, i) => [

@@ -47,12 +47,7 @@ const PARTS: Partial<TimelineTrouble>[][] = [
     { reason: 'TimelineDeleted', remedy: 'DeleteObject' },
     { reason: 'MembersUnknown', remedy: 'NameMembers' },
   ],
-  [
-    {},
-    { byHand: { text: 'Move it' } },
-    { lostQuorum: { cause: 'DisksLost' } },
-    { lostQuorum: { cause: 'TwoHistories' } },
-  ],
+  [{}, { cause: { kind: 'Sealed', id } }, { cause: { kind: 'DisksLost' } }, { cause: { kind: 'TwoHistories' } }],
   [
     {},
     ...Object.entries(REPAIRS).flatMap(([kind, rest]) =>
@@ -95,7 +90,7 @@ test.each<[string, (each: Case) => unknown, (each: Case) => unknown]>([
   ],
   [
     'a rescue for lost disks follows the harmless step, with its price',
-    ({ row, lostQuorum }) => row === 'Rescue' && lostQuorum?.cause === 'DisksLost',
+    ({ row, cause }) => row === 'Rescue' && cause?.kind === 'DisksLost',
     ({ advice }) => /loses nothing\. Alternative, only if .* Its price: /.test(advice!.text),
   ],
   [

@@ -62,6 +62,8 @@ test('a successor that the compute does not know yet is not stuck', () => {
   const former = [7n as never];
   expect(planStuck(input, witnesses('None'), { former })).toBeUndefined();
   expect(planStuck(input, witnesses('Streaming'), { former })).toMatchObject({ reason: 'ReplicaStuck' });
-  const note = expect.stringContaining('check that neon.safekeepers names it') as string;
-  expect(planStuck(input, witnesses('None'), {})).toMatchObject({ reason: 'ReplicaStuck', advice: { note } });
+  expect(planStuck(input, witnesses('None'), {})).toMatchObject({
+    reason: 'ReplicaStuck',
+    cause: { hasCompute: false },
+  });
 });

@@ -3,7 +3,7 @@ import { describeError } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
-import type { IdConflict } from '../connection/remedies.ts';
+import type { IdConflict } from '../connection/access-causes.ts';
 import type { SafekeeperPod } from './pods.ts';
 import { toSafekeeperId } from '../../../api/fields.ts';
 import type { PodTrouble } from '../../../kube/pod-trouble.ts';

@@ -5,7 +5,7 @@ import type { ProcessStart } from '../../../domain/observation.ts';
 import type { TimelineName, TimelineNames } from '../../../recovery/access/timeline-names.ts';
 import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
 import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
-import type { IdConflict } from '../connection/remedies.ts';
+import type { IdConflict } from '../connection/access-causes.ts';
 
 /**
  * What the last scan has found out about a safekeeper. If it did not respond, some fields are from the last scan that

@@ -93,24 +93,9 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
 }
 
 function askAbout(subject: string, id: string, isAncestorUnseen: boolean): Outcome {
-  const action = { kind: 'AnnotateTimeline', key: annotations.rescue, value: `${id} keep-branch` } as const;
-  if (isAncestorUnseen)
-    return blocked(
-      'BranchInDoubt',
-      `${subject} branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.`,
-      undefined,
-      {
-        text: 'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it',
-        action,
-      },
-    );
-  return blocked(
-    'BranchInDoubt',
-    `${subject} branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.`,
-    undefined,
-    {
-      text: 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
-      action,
-    },
-  );
+  const message = isAncestorUnseen
+    ? `${subject} branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.`
+    : `${subject} branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.`;
+  const keep = { key: annotations.rescue, value: `${id} keep-branch` };
+  return blocked('BranchInDoubt', message, undefined, { kind: 'BranchInDoubt', keep, isAncestorUnseen });
 }

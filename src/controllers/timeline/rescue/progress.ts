@@ -77,8 +77,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
   const message = isOnlyWay ? describeLoss(input, plan) : ordinary.message;
-  const advice = isOnlyWay && ordinary.reason !== 'AllReplicasLost' ? disksLost() : ordinary.advice;
-  const advised = { ...ordinary, advice, remedy: isPast ? 'Rescue' : ordinary.remedy };
+  const cause = isOnlyWay && ordinary.reason !== 'AllReplicasLost' ? disksLost() : ordinary.cause;
+  const advised = { ...ordinary, cause, remedy: isPast ? 'Rescue' : ordinary.remedy };
   return {
     ...acted,
     planned: { ...acted.planned, plan: { ...advised, message: withIgnored(message, ignored) } },

@@ -1,0 +1,18 @@
+import type { ClusterSpec } from '../../../api/cluster-spec.ts';
+import type { AccessCause } from '../../../domain/next-steps/access-steps.ts';
+
+/** Why the responses for a safekeeper id must not be used. */
+export interface IdConflict {
+  readonly problem: string;
+  /** The id may still be in use at the address of the safekeeper's last pod. */
+  readonly hasFormerProcess?: true;
+}
+
+export function idConflict({ source }: Pick<ClusterSpec, 'source'>, { hasFormerProcess }: IdConflict): AccessCause {
+  return { kind: 'IdConflict', hasFormerProcess: hasFormerProcess === true, isListed: source.kind === 'static' };
+}
+
+/** The cause if a safekeeper refuses the operator's credentials. */
+export function tokenRefused({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): AccessCause {
+  return { kind: 'TokenRefused', secret: tokenSecretRef };
+}

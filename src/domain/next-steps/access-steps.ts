@@ -1,0 +1,35 @@
+import type { Advice } from '../advice.ts';
+
+// What a person should do if the operator cannot use a safekeeper or the storage controller. Both tables share it.
+
+export type AccessCause =
+  | {
+      readonly kind: 'IdConflict';
+      /** The id may still be in use at the address of the safekeeper's last pod. */
+      readonly hasFormerProcess: boolean;
+      /** Whether `spec.safekeepers` names the safekeepers. Otherwise they are found by their pods. */
+      readonly isListed: boolean;
+    }
+  | { readonly kind: 'TokenRefused'; readonly secret: { readonly name: string; readonly key: string } | undefined }
+  | { readonly kind: 'ControllerRefuses' };
+
+export function restoreAccess(cause: AccessCause): Advice {
+  switch (cause.kind) {
+    case 'IdConflict':
+      if (cause.hasFormerProcess)
+        return {
+          text: 'The second address is a process that has outlived its pod: reconnect its node or switch that off, and keep the new pod',
+        };
+      return cause.isListed
+        ? { text: 'Correct spec.safekeepers of the cluster' }
+        : { text: 'Give every safekeeper an id of its own, and delete the pod that should not have this one' };
+    case 'TokenRefused':
+      return cause.secret === undefined
+        ? { text: 'Set spec.auth.tokenSecretRef of the cluster' }
+        : {
+            text: `Renew the token at key ${cause.secret.key} of Secret ${cause.secret.name}, to which spec.auth.tokenSecretRef refers`,
+          };
+    case 'ControllerRefuses':
+      return { text: 'Renew or set spec.storageController.tokenSecretRef', note: 'Until then nothing is restored.' };
+  }
+}

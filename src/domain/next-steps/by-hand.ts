@@ -1,0 +1,124 @@
+import { type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { type AccessCause, restoreAccess } from './access-steps.ts';
+
+// The work on a disk, on an object or in Neon that ends each cause. The timelines' table decides whether it is the
+// next step: in a pod, for example, a restart takes the place of work on the disk.
+
+type Ids = readonly SafekeeperId[];
+
+/** What each kind of cause has to tell. */
+interface Causes {
+  /** `members` is set if `restore` cannot find them out. */
+  BadReplica: {
+    readonly id: SafekeeperId;
+    readonly members: Ids | undefined;
+    readonly origin: keyof typeof NOTES_ON_ORIGIN | undefined;
+  };
+  /** `restore` has too few witnesses for a copy, and commits may need the damaged replica. */
+  RepairLacksWitnesses: { readonly id: SafekeeperId };
+  CopyNotLoaded: { readonly id: SafekeeperId };
+  Sealed: { readonly id: SafekeeperId };
+  Stuck: { readonly id: SafekeeperId; readonly hasCompute: boolean };
+  /** `target` is undefined if the new members are unknown. */
+  ChangeUnfinished: { readonly target: Ids | undefined };
+  ChangeMissed: { readonly knownBy: Ids };
+  /**
+   * Only the storage controller knows of a change. With `finished` it has finished that change, and does not repeat it,
+   * even if all disks that knew of it were rolled back.
+   */
+  ChangeUnknown: {
+    readonly target: Ids;
+    readonly finished: { readonly generation: number; readonly holder: SafekeeperId } | undefined;
+  };
+  /** The storage controller has other members than `declaredIn` names. */
+  MembersDiffer: { readonly declaredIn: string; readonly members: Ids };
+  /** The storage controller has other members than the timeline's configuration. */
+  ConfigurationDiffers: object;
+  DeletedAtController: object;
+  PartlyDeleted: { readonly left: Ids };
+  /** `keep` is the annotation that keeps the branch. */
+  BranchInDoubt: {
+    readonly keep: { readonly key: string; readonly value: string };
+    readonly isAncestorUnseen: boolean;
+  };
+  /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
+  ClusterGone: { readonly selector: string };
+}
+
+export type HandCause = AccessCause | { [Kind in keyof Causes]: { readonly kind: Kind } & Causes[Kind] }[keyof Causes];
+
+const NOTES_ON_ORIGIN = {
+  NoGenerations: 'Use membership generations, so that computes cannot create timelines.',
+  ComputeIgnoresGenerations:
+    'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
+  PerhapsCopy: 'If only a copy was interrupted, the safekeeper loads it at any start.',
+};
+
+const FINISH = 'Finish or repeat the membership change';
+
+const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
+  BadReplica: ({ id, members, origin }) => {
+    const flags = members === undefined ? '' : ` with --members ${members.join()}`;
+    return {
+      text: `Stop safekeeper ${id}, run ${MENTIONS.restoreRepair} for this timeline${flags} on its disk, and start it again`,
+      note: origin === undefined ? undefined : NOTES_ON_ORIGIN[origin],
+    };
+  },
+  RepairLacksWitnesses: ({ id }) => ({
+    text: `Keep safekeeper ${id} running. Its repair needs the members that are away`,
+  }),
+  CopyNotLoaded: ({ id }) => ({ text: `Restart safekeeper ${id}` }),
+  Sealed: ({ id }) => ({ text: `Restart safekeeper ${id} with restore` }),
+  Stuck: ({ id, hasCompute }) => ({
+    text: `Check its log and its disk, and restart safekeeper ${id}`,
+    note: hasCompute ? undefined : 'If no compute connects then, check that neon.safekeepers names it.',
+  }),
+  ChangeUnfinished: ({ target }) =>
+    target === undefined
+      ? { text: FINISH }
+      : { ...finishChange(target), note: `Or abort the change with ${MENTIONS.abortMigration}.` },
+  ChangeMissed: ({ knownBy }) => ({
+    text: `Send the configuration of safekeeper ${knownBy.join(' and ')} there`,
+    action: { kind: 'Request', method: 'PUT', rest: '/membership' },
+  }),
+  ChangeUnknown: ({ target, finished }) => ({
+    ...finishChange(target),
+    note:
+      finished === undefined
+        ? undefined
+        : 'If that changes nothing while all of these run, their disks have gone back in time, and later commits may be lost. ' +
+          `To go on without those, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
+  }),
+  MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
+  ConfigurationDiffers: () => ({ text: 'Repeat the migration that the storage controller did last' }),
+  DeletedAtController: () => ({ text: 'If the other safekeepers keep it, send them this', action: DELETE_REPLICA }),
+  PartlyDeleted: ({ left }) => ({
+    text: `If the deletion was intended, delete the timeline on safekeeper ${left.join(' and ')}, too`,
+    action: DELETE_REPLICA,
+    note: 'Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.',
+  }),
+  BranchInDoubt: ({ keep, isAncestorUnseen }) => ({
+    text: isAncestorUnseen
+      ? 'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it'
+      : 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
+    action: { kind: 'AnnotateTimeline', ...keep },
+  }),
+  ClusterGone: ({ selector }) => ({
+    text: 'No timeline is deleted with its object',
+    action: { kind: 'DeleteObjects', selector },
+  }),
+};
+
+export function workFor(cause: HandCause): Advice {
+  if (cause.kind === 'IdConflict' || cause.kind === 'TokenRefused' || cause.kind === 'ControllerRefuses')
+    return restoreAccess(cause);
+  return (WORK[cause.kind] as (cause: HandCause) => Advice)(cause);
+}
+
+function finishChange(target: Ids): Advice {
+  return {
+    text: `${FINISH}. Send this to the storage controller until it returns 200`,
+    action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${target.join(', ')}]}` },
+  };
+}
