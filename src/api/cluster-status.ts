@@ -121,6 +121,13 @@ const leaseSchema = z.object({
 /** The Lease that shows whether an operator is running. */
 export type OperatorLease = z.output<typeof leaseSchema>;
 
+const startSchema = z.object({
+  safekeeper: safekeeperId().describe('Id of the safekeeper.'),
+  since: timestamp().describe('When its pod was deleted for a repair, or when restore first responded in its place.'),
+});
+
+export type Start = z.output<typeof startSchema>;
+
 const internalSchema = z
   .object({
     refusedDryRun: refusedDryRunSchema.optional(),
@@ -133,6 +140,9 @@ const internalSchema = z
       .describe('Where the safekeepers last ran.')
       .optional(),
     newDisk: newDiskSchema.describe("The operator's last decision to replace a volume.").optional(),
+    starts: listMap(startSchema, 'safekeeper', bounds.safekeeperCountMax)
+      .describe('Safekeepers that are starting, and have not responded yet.')
+      .optional(),
   })
   .describe("The operator's own bookkeeping, which may change in any release.");
 

@@ -1,5 +1,6 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { CONDITION_TYPES } from '../../api/condition.ts';
+import { toSafekeeperId } from '../../api/fields.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import {
   conditionsOfVerdict,
@@ -31,6 +32,7 @@ import { censusOf, maintenanceOf } from './maintenance.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { NOTICE_REASONS, noticesOf } from './notices.ts';
 import { countReplacements } from '../state/replacements.ts';
+import { startsOf } from './starts.ts';
 import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
 import { storeMessage } from '../../api/command.ts';
 
@@ -57,22 +59,26 @@ export function buildClusterStatus(
   const { generation } = object.metadata;
   const found = noticesOf(cluster, census);
   const notices = claimConditions(object.status?.conditions ?? [], found, generation, wallTimeMs);
+  const placed = withLastPlaces(
+    safekeepers,
+    object.status?.safekeepers ?? [],
+    cluster.podSearch?.pods ?? [],
+    cluster.discovery?.unidentified,
+  );
+  const orderedAtMs = (id: number) => cluster.podWatch.restarts.orderedAtMs(toSafekeeperId(id));
+  const starts = startsOf(placed, object.status?.internal?.starts, orderedAtMs, wallTimeMs);
   return {
     observedGeneration: object.metadata.generation,
     state: stateOf(claims),
     message: verdict.message,
-    safekeepers: withLastPlaces(
-      safekeepers,
-      object.status?.safekeepers ?? [],
-      cluster.podSearch?.pods ?? [],
-      cluster.discovery?.unidentified,
-    ),
+    safekeepers: placed,
     maintenance,
     timelines: census.counts,
     healing: healingOf(object.status ?? {}, { counts: census.counts, isRefilling, refillRemaining }, wallTimeMs),
     missing: census.missing,
     ...stored,
     replacements: countReplacements(cluster.spec, timelines),
+    internal: starts === undefined ? undefined : { starts },
     conditions: [...claims, ...notices],
   };
 }
@@ -131,6 +137,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
       [maintenance?.needed, maintenance?.detached, maintenance?.gone, maintenance?.message],
       safekeepers?.map(({ restarting }) => restarting),
+      status.internal?.starts?.map(({ safekeeper, since }) => [safekeeper, since]),
       safekeepers?.map(
         ({ id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
           return [id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, count, lost];

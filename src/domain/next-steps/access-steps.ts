@@ -5,7 +5,7 @@ import type { Advice } from '../advice.ts';
 export type AccessCause =
   | {
       readonly kind: 'IdConflict';
-      /** The id may still be in use at the address of the safekeeper's last pod. */
+      /** Set if the safekeeper's previous process may still be running, at the address of its previous pod. */
       readonly hasFormerProcess: boolean;
       /** Whether `spec.safekeepers` names the safekeepers. Otherwise they are found by their pods. */
       readonly isListed: boolean;

@@ -27,6 +27,8 @@ interface Causes {
   /** Its pod waits in `restore` for ever. */
   ReplacedSafekeeperStarts: { readonly id: number };
   PlannedRestart: object;
+  /** New pods are starting, or `restore` is at work in them, and that is not late yet. */
+  PodsStart: object;
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
   /** The obstacle to a rescue that has not begun. */
@@ -125,6 +127,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` },
   ],
   PlannedRestart: () => [{ text: 'Stop no other one until it is back' }],
+  PodsStart: () => [],
   RescueUnderWay: () => [],
   DisksLost: ({ isRescuable }, all) => {
     const isExplained = has(all, 'RescueRefused', 'RescueBlocked') || all.some(asksForConsent);
@@ -183,7 +186,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     const first = all.find((each) => each.kind === 'TimelineBlocked' && each.command === cause.command);
     return cause.command === undefined || first === cause ? quote(cause) : [];
   },
-  MemberAwaited: (cause, all) => (namesAbsentee(all) ? [] : quote(cause)),
+  MemberAwaited: (cause, all) => (namesAbsentee(all) || has(all, 'PodsStart') ? [] : quote(cause)),
   BlockedNotShown: ({ count }) => [
     { text: `Look at ${countOf(count, 'blocked timeline')} not shown here`, action: { kind: 'DescribeCluster' } },
   ],

@@ -14,15 +14,18 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
  */
 const TURN_MS = 30_000;
 
-/** The UID of the pod that may stop now, if this pod's annotation holds a turn that has not expired. */
-export function turnOn({ metadata }: Pod, nowMs: number): string | undefined {
-  const [uid, at = ''] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
-  return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? uid : undefined;
+/**
+ * The UID of the pod that has the turn, and then the UIDs of the pods that are deleted with it. Empty unless this pod's
+ * annotation holds a valid turn.
+ */
+export function turnOn({ metadata }: Pod, nowMs: number): string[] {
+  const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
+  return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? [uid, ...companions] : [];
 }
 
 /** Another pod that has the turn, and is not terminating yet. */
 export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | undefined {
-  const granted = pods.map((each) => turnOn(each, nowMs));
+  const granted = pods.map((each) => turnOn(each, nowMs)[0]);
   return pods.find(
     (each) =>
       each.metadata.uid !== pod.metadata.uid && !isTerminating(each) && granted.includes(each.metadata.uid ?? ''),
@@ -42,7 +45,7 @@ export async function takeTurn(
 
 /**
  * Takes the turn for several pods that are deleted together. Returns the pods as they are now, or none if somebody else
- * was faster. The turn names only the first of them. That is enough, because once that pod is terminating, the gate
+ * was faster. Only the first of them holds the lock. That is enough, because once that pod is terminating, the gate
  * lets nobody else remove a pod.
  *
  * The annotation works as a lock because everybody writes it to the same pod, the first by name, and only if that pod
@@ -55,10 +58,11 @@ export async function takeTurnFor(
   nowMs: number,
   signal: AbortSignal,
 ): Promise<Pod[]> {
-  const [pod] = group;
+  const [pod, ...companions] = group;
   if (pod === undefined || rivalOf(pods, pod, nowMs) !== undefined) return [];
   const { metadata } = pods.reduce((first, each) => (each.metadata.name < first.metadata.name ? each : first), pod);
-  const annotations = { [podMarks.turn]: `${pod.metadata.uid} ${formatTimestamp(nowMs)}` };
+  const turn = [pod.metadata.uid, formatTimestamp(nowMs), ...companions.map((each) => each.metadata.uid)];
+  const annotations = { [podMarks.turn]: turn.join(' ') };
   const patch = { metadata: { resourceVersion: metadata.resourceVersion, annotations } };
   try {
     const written = await client.mergePatch(PODS, metadata, patch, signal);

@@ -22,7 +22,7 @@ import { type ClusterFacts, waitingIds } from './answer.ts';
 import { readFix } from './commands.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
-import { absentIds, startingIds } from './new-pods.ts';
+import { absentIds, lateRestoreIds, startingIds } from './new-pods.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -36,7 +36,7 @@ const GROUPS_MAX = 3;
 /** `isBlocked`: some timeline, or the cluster, goes on only after a person has acted. */
 export function causesOf(facts: ClusterFacts, context: ViewContext): { causes: Found[]; isBlocked: boolean } {
   const blocking = [lostQuorums, clusterProblems, blockedTimelines].flatMap((find) => find(facts, context));
-  const others = [absences, waitingRestores, consents, waits, notices].flatMap((find) => find(facts, context));
+  const others = [absences, starts, consents, waits, notices].flatMap((find) => find(facts, context));
   return { causes: [...blocking, ...others], isBlocked: blocking.length > 0 };
 }
 
@@ -103,11 +103,13 @@ function consents({ cluster, groups }: ClusterFacts, { nowMs }: ViewContext): Fo
   return distinct(causes);
 }
 
-function waitingRestores({ cluster }: ClusterFacts, context: ViewContext): Found[] {
-  const ids = waitingIds(cluster);
-  const { by, expectedEndAt = '' } = cluster.status?.healing ?? {};
-  const isOnTime = by === 'Restore' && Date.parse(expectedEndAt) > context.nowMs;
-  return when(ids.length > 0 && !isOnTime, { kind: 'RestoreWaits', ids, pod: podsOf(cluster, ids)[0] });
+function starts({ cluster }: ClusterFacts, { nowMs }: ViewContext): Found[] {
+  const ids = lateRestoreIds(cluster, nowMs);
+  const isOnTime = startingIds(cluster, nowMs).length > 0 || waitingIds(cluster).length > ids.length;
+  return [
+    ...when(ids.length > 0, { kind: 'RestoreWaits', ids, pod: podsOf(cluster, ids)[0] }),
+    ...when(isOnTime, { kind: 'PodsStart' }),
+  ];
 }
 
 /** Problems of the cluster itself, and of timelines that are not among the groups. */

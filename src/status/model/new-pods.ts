@@ -1,18 +1,22 @@
 import { annotations } from '../../api/names.ts';
 import { ordersIn, parseNewDisk } from '../../api/outages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { unreachableIds } from './answer.ts';
+import { unreachableIds, waitingIds } from './answer.ts';
+import { isUnavailable } from './severity.ts';
 
 /** After this time a pod that has not started is an incident, as after a planned restart. */
 const START_MS = 120_000;
+/** While commits have stopped, `restore` gets only this long to show progress. */
+const URGENT_START_MS = 30_000;
 
-/** Unreachable safekeepers whose pod has just been replaced, for a new disk or by the operator's repair. */
+/** Unreachable safekeepers whose pod has just been replaced, for a new disk or for a repair. */
 export function startingIds(cluster: SafekeeperCluster, nowMs: number): number[] {
   const { metadata, status } = cluster;
   const decisions = [
     ...ordersIn(parseNewDisk(metadata.annotations?.[annotations.newDisk])),
     status?.internal?.newDisk,
     status?.protection?.repair,
+    ...(status?.internal?.starts ?? []).map(({ safekeeper, since }) => ({ safekeeper, decidedAt: since })),
   ];
   return unreachableIds(cluster).filter((id) =>
     decisions.some((each) => each?.safekeeper === id && Math.abs(nowMs - Date.parse(each.decidedAt)) < START_MS),
@@ -23,4 +27,15 @@ export function startingIds(cluster: SafekeeperCluster, nowMs: number): number[]
 export function absentIds(cluster: SafekeeperCluster, nowMs: number): number[] {
   const starting = startingIds(cluster, nowMs);
   return unreachableIds(cluster).filter((id) => !starting.includes(id));
+}
+
+/** Safekeepers whose `restore` has neither ended nor made progress in time, so that it may be waiting for a person. */
+export function lateRestoreIds(cluster: SafekeeperCluster, nowMs: number): number[] {
+  const { healing, internal } = cluster.status ?? {};
+  const patienceMs = isUnavailable(cluster) ? URGENT_START_MS : START_MS;
+  // The estimate moves only when a timeline has been copied.
+  if (healing?.by === 'Restore' && nowMs < Date.parse(healing.expectedEndAt ?? '') + patienceMs) return [];
+  const hasJustBegun = (id: number) =>
+    internal?.starts?.some((each) => each.safekeeper === id && Math.abs(nowMs - Date.parse(each.since)) < patienceMs);
+  return waitingIds(cluster).filter((id) => hasJustBegun(id) !== true);
 }

@@ -1,7 +1,7 @@
 import type { Healing } from '../../api/cluster-status.ts';
 import { nodeOutagesOf } from '../../api/outage-messages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
-import { countOf, formatCount } from '../../base/text.ts';
+import { countOf, formatCount, nameAll } from '../../base/text.ts';
 import { durationMsOf } from '../../base/units.ts';
 import { outlookOf } from '../../domain/next-steps/outage-steps.ts';
 import type { WaitReason } from '../../domain/recovery/plan.ts';
@@ -35,12 +35,14 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   const work = answerRecoveries(facts, context);
   const outages = nodeOutagesOf(facts.cluster.status?.protection);
-  const outlooks = [
-    ...outages.flatMap((outage) => outlookOf(outage) ?? []),
-    ...startingIds(facts.cluster, context.nowMs)
-      .filter((id) => outages.every(({ safekeepers }) => !safekeepers.includes(id)))
-      .map((id) => `Safekeeper ${id} gets a new pod, which may take two minutes to start`),
-  ];
+  const starting = startingIds(facts.cluster, context.nowMs).filter((id) =>
+    outages.every(({ safekeepers }) => !safekeepers.includes(id)),
+  );
+  const outlooks = outages.flatMap((outage) => outlookOf(outage) ?? []);
+  if (starting.length > 0) {
+    const gets = starting.length === 1 ? 'gets a new pod' : 'get new pods';
+    outlooks.push(`${nameAll('Safekeeper', starting)} ${gets}, which may take two minutes to start`);
+  }
   if (outlooks.length === 0) return work;
   const lead = work.style === 'dim' ? answer('yellow', 'Waiting') : work;
   return { ...lead, notes: [...outlooks.map((text) => ({ text: `${text}.` })), ...work.notes] };

@@ -59,6 +59,7 @@ const CAUSES: Cause[] = [
     [
       'AllDisksEmpty',
       'PlannedRestart',
+      'PodsStart',
       'RescueUnderWay',
       'RescuesBlocked',
       'PageserverStuck',
@@ -131,6 +132,7 @@ test('timelines that wait for a safekeeper get a step only if no other step name
   const awaited: Cause = { kind: 'MemberAwaited', ...QUOTE };
   expect(nextSteps([awaited]).recommended).toMatchObject(QUOTE);
   expect(nextSteps([awaited, down({ remedy: 'BringBack' })]).later).toEqual([]);
+  expect(nextSteps([awaited, { kind: 'PodsStart' }]).recommended).toBeUndefined();
 });
 
 test('a command that helps several groups of timelines is one step', () => {

@@ -266,7 +266,7 @@ describe('what should I do', () => {
   });
 
   test('problems of the cluster and of the installation are steps', () => {
-    expect(ask('todo', claiming({ Stalled: ['True', 'StormBrake'] }))).toMatch(/^red .*StormBrake/);
+    expect(ask('todo', claiming({ Stalled: ['True', 'StormBrake'] }))).toMatch(/^red .*raise spec.recovery.maxLost/);
     expect(ask('todo', claiming({ Protected: ['False', 'NotProtected'] }))).toContain('safekeepers check -n neon');
     expect(ask('todo', claiming({ Protected: ['True', 'Protected'] }))).toBe('green Nothing:');
     expect(

@@ -4,7 +4,7 @@ import type { AccessCause } from '../../../domain/next-steps/access-steps.ts';
 /** Why the responses for a safekeeper id must not be used. */
 export interface IdConflict {
   readonly problem: string;
-  /** The id may still be in use at the address of the safekeeper's last pod. */
+  /** Set if the safekeeper's previous process may still be running, at the address of its previous pod. */
   readonly hasFormerProcess?: true;
 }
 

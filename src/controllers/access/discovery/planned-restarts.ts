@@ -18,6 +18,8 @@ interface Planned {
  */
 export class PlannedRestarts {
   private last: Planned | undefined;
+  /** Every pod that was deleted with a turn, also one that was not ready, until its safekeeper has a ready pod again. */
+  private readonly orders = new Map<SafekeeperId, { readonly uid: string; readonly atMs: number }>();
 
   /** The safekeeper that is being restarted. It stays set while the safekeeper catches up in its new pod. */
   get current(): SafekeeperId | undefined {
@@ -38,7 +40,17 @@ export class PlannedRestarts {
     this.last = { id, uid, isDue: () => clock.monotonicMs() >= untilMs, isBack: false };
   }
 
+  /** The wall-clock time at which the safekeeper's pod was deleted with a turn. */
+  orderedAtMs(id: SafekeeperId): number | undefined {
+    return this.orders.get(id)?.atMs;
+  }
+
+  noteOrder(id: SafekeeperId, uid: string, atMs: number): void {
+    if (this.orders.get(id)?.uid !== uid) this.orders.set(id, { uid, atMs });
+  }
+
   noteReady(id: SafekeeperId, uid: string): void {
+    if (this.orders.get(id)?.uid !== uid) this.orders.delete(id);
     if (this.last?.id === id && this.last.uid !== uid) this.last.isBack = true;
   }
 }

@@ -120,15 +120,18 @@ export class PodWatch {
   private followRestart(change: Change<Pod>, clock: Runtime['clock']): void {
     const { object: pod } = change;
     const { uid = '' } = pod.metadata;
-    if (turnOn(pod, clock.wallTimeMs()) !== undefined) this.turnKeeper = pod;
-    const hasTurn = this.turnKeeper !== undefined && turnOn(this.turnKeeper, clock.wallTimeMs()) === uid;
-    const isOrdered = hasTurn && (change.kind === 'Deleted' || isTerminating(pod));
+    const nowMs = clock.wallTimeMs();
+    if (turnOn(pod, nowMs).length > 0) this.turnKeeper = pod;
+    const turn = this.turnKeeper === undefined ? [] : turnOn(this.turnKeeper, nowMs);
+    const isOrdered = turn.includes(uid) && (change.kind === 'Deleted' || isTerminating(pod));
     const isEvicted = pod.status?.conditions?.some(
       (each) => each.type === 'DisruptionTarget' && each.status === 'True' && each.reason === 'EvictionByEvictionAPI',
     );
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
-    // If the pod was not ready before, report its absence as an incident, and not as a planned restart.
-    if ((isOrdered || isEvicted === true) && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
+    if (id === undefined) return;
+    if (isOrdered) this.restarts.noteOrder(id, uid, nowMs);
+    // A planned restart takes one ready pod. Any other absence is reported as an incident.
+    if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
 
   private take(change: Change<Pod>): PodChange | undefined {

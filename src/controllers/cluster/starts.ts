@@ -1,0 +1,23 @@
+import type { SafekeeperClusterStatus, Start } from '../../api/cluster-status.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+
+/**
+ * Since when each safekeeper has been starting: since its pod was deleted for a repair, or since `restore` first
+ * responded in its place. An entry stays until the safekeeper responds, so that a start which keeps failing gets late.
+ * It affects only what people are told.
+ */
+export function startsOf(
+  safekeepers: NonNullable<SafekeeperClusterStatus['safekeepers']>,
+  before: readonly Start[] | undefined,
+  orderedAtMs: (id: number) => number | undefined,
+  wallTimeMs: number,
+): Start[] | undefined {
+  const starts = safekeepers.flatMap(({ id, reachable, waiting }): Start | [] => {
+    if (reachable) return [];
+    const ordered = orderedAtMs(id);
+    if (ordered !== undefined) return { safekeeper: id, since: formatTimestamp(ordered) };
+    const known = before?.find(({ safekeeper }) => safekeeper === id);
+    return known ?? (waiting === true ? { safekeeper: id, since: formatTimestamp(wallTimeMs) } : []);
+  });
+  return starts.length === 0 ? undefined : starts;
+}
