@@ -245,6 +245,17 @@ export const timelineStatusSchema = z
       })
       .describe('The advice of the message. Absent without any.')
       .optional(),
+    alternative: z
+      .object({
+        onlyIf: message().describe('When it is right. It completes "only if".'),
+        price: message().describe('What it gives up.'),
+        text: message().describe('What to do.'),
+        command: message().describe('The command for that, if there is one.').optional(),
+        invocation: invocationSchema().optional(),
+      })
+      .meta({ 'x-kubernetes-map-type': 'atomic' })
+      .describe('A way out that costs something, if the step of the message is impossible or does not help.')
+      .optional(),
     remedy: z
       .string()
       .max(64)

@@ -232,10 +232,11 @@ function progressOf(session: Session, decided: SafekeeperTimeline, timeline: Saf
 
 /** The ordinary plan copies a survivor, and reports its own obstacles. */
 function problemOf(session: Session, { status }: SafekeeperTimeline): Note | undefined {
-  const { rescue: entry, conditions, message } = status ?? {};
+  const { rescue: entry, conditions, message, alternative } = status ?? {};
   const isStalled = entry?.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
   const problem = entry?.problem ?? (isStalled ? message : undefined);
-  return problem === undefined ? undefined : { problem, command: readCommand(entry, session) };
+  const more = alternative === undefined ? '' : ' If nothing helps, the status offers a last resort.';
+  return problem === undefined ? undefined : { problem: problem + more, command: readCommand(entry, session) };
 }
 
 function jsonOf({ timeline: { metadata, spec, status }, result, note }: Case) {

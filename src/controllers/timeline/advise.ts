@@ -5,9 +5,11 @@ import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { PodRestart } from '../../domain/next-steps/restart.ts';
 import * as table from '../../domain/next-steps/timeline-steps.ts';
+import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import { isWitness } from '../../domain/replicas/replica-state.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { findLastResort } from './rescue/last-resort.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
 // Collects what the table in domain/next-steps has to know of a timeline, and writes its answer into the message.
@@ -16,6 +18,8 @@ import type { Judged, ReconcileContext } from './steps.ts';
 export interface Told {
   readonly outcome: Outcome;
   readonly advice?: Advice | undefined;
+  /** Not in the message, which has no room for a second command. */
+  readonly alternative?: Alternative | undefined;
 }
 
 type Facts = Omit<table.TimelineTrouble, 'reason' | 'hasObject'>;
@@ -37,13 +41,15 @@ export function tell(outcome: Outcome, address: Address, facts: () => Facts = ()
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return { outcome };
   const { reason, cause } = outcome;
   const own = outcome.kind === 'Wait' ? { stalled: outcome.stalled } : { remedy: outcome.remedy };
-  const { advice } = table.nextStepOf({ reason, cause, ...own, ...facts(), hasObject: address.object !== undefined });
-  if (advice === undefined) return { outcome };
+  const hasObject = address.object !== undefined;
+  const { advice, alternative } = table.nextStepOf({ reason, cause, ...own, ...facts(), hasObject });
+  if (advice === undefined) return { outcome, alternative };
   const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
-  return { outcome: { ...outcome, message }, advice };
+  return { outcome: { ...outcome, message }, advice, alternative };
 }
 
-export function factsOf(context: ReconcileContext, { outcome, verdict, planned }: Judged): Facts {
+export function factsOf(context: ReconcileContext, judged: Judged): Facts {
+  const { outcome, verdict, planned } = judged;
   const { expected, spec } = context.cluster;
   const own = outcome.kind === 'Wait' || outcome.kind === 'Blocked' ? outcome : undefined;
   const repair = own?.repairCause;
@@ -62,6 +68,7 @@ export function factsOf(context: ReconcileContext, { outcome, verdict, planned }
       }),
     replacedMajority: replacedMajority(context),
     witnesses: planned.replicas.filter(isWitness).map(({ id }) => id),
+    lastResort: findLastResort(context, judged),
   };
 }
 

@@ -35,6 +35,7 @@ import { replacementEntry } from './replacement.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 import { storeCommand } from '../../api/command.ts';
 import type { Address, Advice } from '../../domain/advice.ts';
+import type { Alternative } from '../../domain/next-steps/way.ts';
 import { addressOf, addressOfObject, type Told } from './advise.ts';
 
 /**
@@ -44,7 +45,7 @@ export function buildStatus(
   context: ReconcileContext,
   object: SafekeeperTimeline,
   { planned, rescuing }: Judged,
-  { outcome, advice }: Told,
+  { outcome, advice, alternative }: Told,
 ): SafekeeperTimelineStatus {
   const {
     record,
@@ -68,6 +69,7 @@ export function buildStatus(
   return {
     ...outcomeEntries(object, before, outcome, { ...planned, paused }, clock.wallTimeMs()),
     advice: adviceEntry(advice, addressOf(context, object)),
+    alternative: alternativeEntry(alternative, addressOf(context, object)),
     ...factEntries(facts, outcome.kind === 'Settled'),
     redundancy: redundancyOf(planned),
     replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
@@ -93,7 +95,7 @@ function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescu
 /** The status of an object whose replicas were not read. It keeps all facts from the previous status. */
 export function buildUnreadStatus(
   object: SafekeeperTimeline,
-  { outcome, advice }: Told,
+  { outcome, advice, alternative }: Told,
   wallTimeMs: number,
 ): SafekeeperTimelineStatus {
   const { donor: _donor, proposal: _proposal, recovery: _recovery, ...before } = object.status ?? {};
@@ -103,6 +105,7 @@ export function buildUnreadStatus(
     ...outcomeEntries(object, before, outcome, { members: undefined, replicas: [], paused: undefined }, wallTimeMs),
     ...handledDecisions(object, before, [], undefined),
     advice: adviceEntry(advice, addressOfObject(object)),
+    alternative: alternativeEntry(alternative, addressOfObject(object)),
     membersWhenWhole: wasReady ? before.members : before.membersWhenWhole,
     redundancy: redundancyWithoutReplicas(outcome, before.redundancy),
   };
@@ -112,6 +115,11 @@ function adviceEntry(advice: Advice | undefined, address: Address): SafekeeperTi
   if (advice === undefined) return undefined;
   const { text, action } = advice;
   return { text: cut(`${text}.`), ...storeCommand(action, address) };
+}
+
+function alternativeEntry(way: Alternative | undefined, address: Address): SafekeeperTimelineStatus['alternative'] {
+  if (way === undefined) return undefined;
+  return { onlyIf: way.onlyIf, price: way.price, text: cut(`${way.text}.`), ...storeCommand(way.action, address) };
 }
 
 function outcomeEntries(
@@ -194,6 +202,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       state === 'Corrupt' && processStartedAt,
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
+    [status.alternative?.text, status.alternative?.command],
     // Write the status when the note about an ignored annotation changes: the annotation's author waits for a response,
     // and no other field shows one.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],

@@ -5,7 +5,7 @@ import { BRING_DISK_BACK, KEEP_COPIES, RESCUE_TERMS, rescueInstead } from './los
 import { NOTICE_STEPS } from './notice-steps.ts';
 import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
-import { type Alternative, isAlternative, marked, splitMarked, type Way } from './way.ts';
+import { type Alternative, isAlternative, marked, type Way } from './way.ts';
 
 // The table that says what a person should do about a cluster: for its message, the plugin and the page.
 
@@ -13,12 +13,15 @@ import { type Alternative, isAlternative, marked, splitMarked, type Way } from '
 export interface Quote {
   readonly text: string;
   readonly command?: string | undefined;
+  readonly alternative?: (Alternative & Pick<Quote, 'command'>) | undefined;
 }
 
 /** What each kind of cause has to tell. `who` names timelines. */
 interface Causes {
   NoAccess: { readonly problem: AccessCause };
   NoPods: { readonly wereSeen: boolean };
+  /** The obstacle to a rescue that is under way, and that has all the safekeepers that it needs. */
+  RescueStalled: Quote;
   NodeDown: { readonly outage: NodeOutage };
   /** `pods` is empty unless all are known. */
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
@@ -91,9 +94,8 @@ export interface NextSteps<About> {
 
 type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
 
-function quote({ text, command }: Quote): Quoting<Way>[] {
-  const ways = splitMarked(text);
-  return ways === undefined ? [{ text, command }] : [ways[0], { ...ways[1], command }];
+function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
+  return [{ text, command }, ...(alternative === undefined ? [] : [alternative])];
 }
 
 /**
@@ -111,6 +113,8 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: { kind: 'ListRefusals' },
     },
   ],
+  // A person has decided to go on without the lost disks, so bringing them back no longer comes first.
+  RescueStalled: quote,
   NodeDown: ({ outage }, all) =>
     waysOutOf(
       outage,
@@ -213,7 +217,9 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   Notice: quote,
   Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],
   Unexplained: (_, all) =>
-    all.length > 1 ? [] : [{ text: 'Find out why replicas do not respond', action: { kind: 'DescribeCluster' } }],
+    all.some(({ kind }) => kind !== 'Unexplained' && kind !== 'RescueUnderWay')
+      ? []
+      : [{ text: 'Find out why replicas do not respond', action: { kind: 'DescribeCluster' } }],
 };
 
 export const CAUSE_KINDS = Object.keys(ROWS) as CauseKind[];

@@ -1,8 +1,8 @@
 import { sentence } from '../../base/text.ts';
-import { type Action, type Advice, MENTIONS } from '../advice.ts';
+import type { Action, Advice } from '../advice.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import { type Deadlock, type Refusal, restartAll } from './restart.ts';
-import { marked } from './way.ts';
+import type { Alternative } from './way.ts';
 
 // What a person should do about a rescue that waits for too long.
 
@@ -16,26 +16,16 @@ export interface LateRescue {
   readonly deadlock: Deadlock | undefined;
   /** Why `restore` has not repaired the timeline at that pod's last restart. */
   readonly failure?: { readonly reason: string; readonly message: string } | undefined;
-  /** Set once the rescue may be given up: the request that creates a branch, and where that would begin. */
-  readonly branch: { readonly action: Action; readonly lsn: Lsn } | undefined;
 }
 
-/** A status stores one command. So once the last resort is offered, the earlier step is only named. */
-export function stepOfLateRescue(late: LateRescue): Advice {
-  const { branch } = late;
-  const first = endWait(late);
-  if (branch === undefined) return first;
-  const lastResort = marked({
-    onlyIf: 'that has not helped, and the rescue makes no progress',
-    price: `commits after ${formatLsn(branch.lsn)} are left out, and computes need another timeline id`,
-    text: 'If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline',
-    action: branch.action,
-  });
-  const named = first.action?.kind === 'RepairAll' ? `. The command is ${MENTIONS.repairAll}` : '';
-  return { ...lastResort, text: `${first.text}${named}. ${lastResort.text}` };
-}
+/** What the operator knows of the branch in which the timeline could go on. */
+export type LastResort =
+  | { readonly kind: 'Branch'; readonly lsn: Lsn; readonly request: Action }
+  | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean };
 
-function endWait({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue): Advice {
+export const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
+
+export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue): Advice {
   if (lacksMember) return { text: `${doing}, which is no longer in the cluster. Add it again` };
   if (obstacle === undefined && failure !== undefined) {
     const reported = `Its restore container reports ${failure.reason}: ${sentence(failure.message)}`;
@@ -48,4 +38,31 @@ function endWait({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue
   const advice = (deadlock === undefined ? undefined : restartAll(deadlock)) ?? obstacle.advice;
   const held = `${doing}, which the operator does not do because ${obstacle.message}`;
   return advice === undefined ? { text: held } : { ...advice, text: `${held}. ${advice.text}` };
+}
+
+export function giveUpRescue(resort: LastResort): Alternative {
+  const lost = resort.kind === 'Branch' ? `after ${formatLsn(resort.lsn)}` : 'that the pageserver lacks';
+  const terms = {
+    onlyIf: 'that has not helped, and the rescue makes no progress',
+    price: `commits ${lost} are left out, and computes need another timeline id`,
+  };
+  if (resort.kind === 'Branch')
+    return {
+      ...terms,
+      text: 'If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline',
+      action: resort.request,
+    };
+  const { hasController } = resort;
+  return {
+    ...terms,
+    text:
+      'The last resort is a new branch from what the pageserver has, but spec.pageservers does not say where the pageserver is. ' +
+      `${hasController ? '' : 'Put its host in place of PAGESERVER. '}After this command the status shows how to create the branch`,
+    action: namePageserver(hasController),
+  };
+}
+
+/** A storage controller knows the pageservers' addresses. */
+export function namePageserver(hasController: boolean): Action {
+  return { kind: 'SetCluster', spec: { pageservers: hasController ? {} : { urls: [UNKNOWN_PAGESERVER] } } };
 }

@@ -3,9 +3,10 @@ import type { Reason, Remedy } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { type HandCause, workFor } from './by-hand.ts';
+import { giveUpRescue, type LastResort } from './late-rescue.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
 import { type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
-import { marked } from './way.ts';
+import { type Alternative, marked } from './way.ts';
 
 // The table that says what a person should do about one timeline.
 
@@ -55,6 +56,8 @@ export interface TimelineTrouble {
   /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   readonly witnesses?: readonly SafekeeperId[];
+  /** Set if its rescue is stalled, and may be given up. */
+  readonly lastResort?: LastResort | undefined;
 }
 
 /** `Nothing` ends the search: the operator does the work. Undefined and false leave the answer to the next row. */
@@ -124,8 +127,24 @@ const NEED_OBJECT: ReadonlySet<Action['kind'] | undefined> = new Set([
   'AnnotateTimeline',
 ] as const);
 
-/** The row that decides, and its advice. Without advice there is nothing to do, or the message has said it. */
-export function nextStepOf(trouble: TimelineTrouble): { readonly row?: TimelineRow; readonly advice?: Advice } {
+export interface NextStep {
+  /** The row that has decided. */
+  readonly row?: TimelineRow;
+  /** Absent if there is nothing to do, or if the message has said it. */
+  readonly advice?: Advice;
+  /** The way out if that step is impossible, or does not help. */
+  readonly alternative?: Alternative | undefined;
+}
+
+export function nextStepOf(trouble: TimelineTrouble): NextStep {
+  return { ...firstAnswer(trouble), alternative: alternativeOf(trouble) };
+}
+
+function alternativeOf({ lastResort }: TimelineTrouble): Alternative | undefined {
+  return lastResort === undefined ? undefined : giveUpRescue(lastResort);
+}
+
+function firstAnswer(trouble: TimelineTrouble): NextStep {
   for (const row of TIMELINE_ROWS) {
     const advice = (ROWS[row] as Row)(trouble);
     if (advice === undefined || advice === false) continue;

@@ -21,11 +21,3 @@ export function marked(way: Way): Advice {
   const { onlyIf, price, text, ...rest } = way;
   return { ...rest, text: `Alternative, only if ${onlyIf}. Its price: ${price}. ${text}` };
 }
-
-const MARKED = /^(.*?)\. Alternative, only if (.*?)\. Its price: (.*?)\. (.*)$/s;
-
-/** The reverse of {@link marked}. A status stores a step and its alternative as one text, with the alternative's command. */
-export function splitMarked(stored: string): readonly [Advice, Alternative] | undefined {
-  const [, step, onlyIf = '', price = '', text = ''] = MARKED.exec(stored) ?? [];
-  return step === undefined ? undefined : [{ text: step }, { onlyIf, price, text }];
-}

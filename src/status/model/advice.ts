@@ -2,6 +2,8 @@ import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
 import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import type { Quote } from '../../domain/next-steps/cluster-steps.ts';
+import { marked } from '../../domain/next-steps/way.ts';
 import { offerRescue } from '../../domain/next-steps/lost-quorum.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
@@ -28,6 +30,7 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   const advised = isCluster || isPlanned ? {} : advisedCommand(object, context);
   return [
     ...(advised.command === undefined ? [] : [advised]),
+    ...(isCluster ? [] : alternativeNotes(object, context)),
     ...(isCluster ? [] : rescueNotes(object.status?.rescue, context.nowMs)),
     ...(isPlanned ? nextStepOfPlan(object, context) : []),
     ...(proposal === undefined ? [] : proposal.forced ? forced : [note({ kind: 'Approve' })]),
@@ -35,6 +38,18 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
       ? [note({ kind: 'Resume', of: isCluster ? 'Cluster' : 'Timeline' })]
       : []),
   ];
+}
+
+function alternativeNotes(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
+  const alternative = alternativeOf(timeline, context);
+  return alternative === undefined ? [] : [marked(alternative)];
+}
+
+/** The costly way out that the operator offers for a timeline. */
+export function alternativeOf({ status }: SafekeeperTimeline, context: ViewContext): Quote['alternative'] {
+  if (status?.alternative === undefined) return undefined;
+  const { onlyIf, price, text } = status.alternative;
+  return { onlyIf, price, text, ...withConnection(status.alternative, context) };
 }
 
 function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
@@ -98,7 +113,7 @@ export function advisedCommand({ status }: SafekeeperTimeline, context: ViewCont
   return withConnection(status?.advice, context);
 }
 
-function withConnection(stored: StoredCommand | undefined, context: ViewContext): Advice {
+function withConnection(stored: StoredCommand | undefined, context: ViewContext): Pick<Advice, 'command'> {
   const command = readCommand(stored, context);
   return command === undefined ? {} : { command };
 }

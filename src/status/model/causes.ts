@@ -8,10 +8,12 @@ import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import type { Cause } from '../../domain/next-steps/cluster-steps.ts';
 import { mayReboot } from '../../domain/next-steps/outage-steps.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import {
   addressFor,
   advisedCommand,
+  alternativeOf,
   commandFor,
   isPaused,
   isPausedItself,
@@ -32,6 +34,7 @@ type Found = Cause<TimelineGroup>;
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
+const ASKS_FOR_RESCUE = ['QuorumLost', 'AllReplicasLost'];
 
 /** `isBlocked`: some timeline, or the cluster, goes on only after a person has acted. */
 export function causesOf(facts: ClusterFacts, context: ViewContext): { causes: Found[]; isBlocked: boolean } {
@@ -61,20 +64,36 @@ function absences({ cluster }: ClusterFacts, context: ViewContext): Found[] {
 /** One cause for all timelines whose quorum is lost, and what is in the way of their rescues. */
 function lostQuorums({ groups }: ClusterFacts, context: ViewContext): Found[] {
   const lost = groups.filter(needsRescue);
-  if (lost[0] === undefined) return [];
+  const undecided = lost.filter((group) => !isBeingRescued(group));
+  const isAnyRescuable = undecided.some(({ example }) => isRescuable(example));
   return [
-    { kind: 'DisksLost', isRescuable: lost.some(({ example }) => isRescuable(example)), about: lost[0] },
+    ...when(undecided.length > 0, { kind: 'DisksLost', isRescuable: isAnyRescuable, about: undecided[0] }),
+    ...when(undecided.length < lost.length, { kind: 'RescueUnderWay' }),
     ...distinct(lost.flatMap((group) => obstaclesOf(group, context))),
   ];
 }
 
+function isBeingRescued({ example, reason }: TimelineGroup): boolean {
+  const { phase = 'Planned' } = example.status?.rescue ?? {};
+  return phase !== 'Planned' && isUnderWay({ phase }) && !ASKS_FOR_RESCUE.includes(reason);
+}
+
 /** Without a plan, and while a survivor is copied, the timeline's own advice says what is in the way. */
 function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
-  const { phase, problem } = group.example.status?.rescue ?? {};
-  const kind = phase === 'Planned' ? 'RescueRefused' : 'RescueBlocked';
+  const { phase, problem, absent = [] } = group.example.status?.rescue ?? {};
+  const lacksMember = [...group.replicas].some(([id, { state }]) => state === 'Unreachable' && !absent.includes(id));
+  const kind =
+    phase === 'Planned' ? 'RescueRefused' : isBeingRescued(group) && !lacksMember ? 'RescueStalled' : 'RescueBlocked';
   if (phase === 'Planned' || problem !== undefined)
-    return obstacleToRescue(group.example, context).map((quote) => ({ kind, ...quote, about: group }));
-  return ['QuorumLost', 'AllReplicasLost'].includes(group.reason) ? [] : [causeOf(group, context, kind)];
+    return obstacleToRescue(group.example, context).map((quote) => ({ kind, ...quote, ...aboutGroup(group, context) }));
+  return ASKS_FOR_RESCUE.includes(group.reason) ? [] : [causeOf(group, context, kind)];
+}
+
+/** The group, and the alternative for its first timeline. */
+function aboutGroup(about: TimelineGroup, context: ViewContext) {
+  const way = alternativeOf(about.example, context);
+  const who = `${about.example.metadata.name}${about.count === 1 ? '' : ', and likewise for the others'}`;
+  return { about, alternative: way === undefined ? undefined : { ...way, text: `For ${who}: ${way.text}` } };
 }
 
 /** Plans that give up a member or delete replicas. A member that is starting is worth the wait. */
@@ -148,7 +167,7 @@ function blockedTimelines({ groups }: ClusterFacts, context: ViewContext): Found
 function causeOf(
   about: TimelineGroup,
   context: ViewContext,
-  kind: 'TimelineBlocked' | 'RescueBlocked' | 'RescueRefused',
+  kind: 'TimelineBlocked' | 'RescueBlocked' | 'RescueStalled' | 'RescueRefused',
 ): Found {
   const { example, count, reason } = about;
   const who = nameOfGroup(about);
@@ -157,7 +176,8 @@ function causeOf(
     return { kind: 'ApprovalNeeded', who, selector, about };
   }
   const [obstacle] = reason === 'Rescuing' ? obstacleToRescue(example, context) : [];
-  if (obstacle !== undefined) return { kind, ...obstacle, text: `${reason} of ${who}: ${obstacle.text}`, about };
+  if (obstacle !== undefined)
+    return { kind, ...obstacle, text: `${reason} of ${who}: ${obstacle.text}`, ...aboutGroup(about, context) };
   // To delete an object or to name its members is right only in the cases that its message names.
   const advice = ['DeleteObject', 'NameMembers'].includes(example.status?.remedy ?? '')
     ? undefined
@@ -168,7 +188,7 @@ function causeOf(
     kind: isAwaiting ? 'MemberAwaited' : kind,
     text: `${reason} of ${who}: ${advice?.text ?? runbookOf(reason, addressFor(example, context))}`,
     command: advised.command ?? commandFor(example, { kind: 'ShowTimeline' }, context),
-    about,
+    ...aboutGroup(about, context),
   };
 }
 

@@ -41,6 +41,7 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
     describeFaults(timeline),
     spec.recovery?.gracePeriod,
     obstacle,
+    status?.alternative === undefined ? undefined : 'Alternative',
     // Of repairs that wait for each other only some have a way out.
     reasonOf(timeline) === 'ReplicaHollow' ? status?.advice?.text : undefined,
   ]

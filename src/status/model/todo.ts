@@ -21,8 +21,8 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
     severityOf(cluster) === 'Redundant' && groups.filter(needsPerson).every(({ example }) => isGivenUp(example));
   const isUrgent = (isStopped && !isHealing) || (isBlocked && !isTidying);
   const steps = nextSteps(isUrgent ? [...causes, { kind: 'Unexplained' }] : causes);
+  if (steps.recommended === undefined) return answer('green', 'Nothing');
   const notes = listSteps(steps).map((step) => noteOf(step, facts, context));
-  if (notes.length === 0) return answer('green', 'Nothing');
   return isUrgent
     ? { style: 'red', verdict: 'Needs you', notes }
     : { style: 'yellow', verdict: countOf(1 + steps.later.length, 'step'), notes };

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { type Cause, CAUSE_KINDS, listSteps, nextSteps } from '../../../src/domain/next-steps/cluster-steps.ts';
-import { type LateRescue, stepOfLateRescue } from '../../../src/domain/next-steps/late-rescue.ts';
 import type { NodeOutage } from '../../../src/domain/next-steps/outage-steps.ts';
 
 const QUOTE = { text: 'Do that', command: 'kubectl get pods' };
@@ -48,6 +47,7 @@ const CAUSES: Cause[] = [
       'PodUnknown',
       'RescueRefused',
       'RescueBlocked',
+      'RescueStalled',
       'ClusterStalled',
       'TimelineBlocked',
       'MemberAwaited',
@@ -140,15 +140,23 @@ test('a command that helps several groups of timelines is one step', () => {
   expect(listSteps(nextSteps(causes))).toEqual([{ ...QUOTE, text: 'a' }]);
 });
 
-test.each(['TimelineBlocked', 'RescueBlocked'] as const)("%s: a rescue's last resort stays an alternative", (kind) => {
-  const { text } = stepOfLateRescue({
-    doing: 'The rescue waits',
-    lacksMember: false,
-    obstacle: { reason: 'Needed', message: 'others need it', isPassing: false },
-    deadlock: { refusalOfAll: undefined },
-    branch: { action: { kind: 'Status' }, lsn: 0x1500n },
-  } as LateRescue);
-  const { recommended, alternatives } = nextSteps([{ kind, text, command: 'curl' }]);
-  expect(recommended).toEqual({ text: expect.stringMatching(/commits pause .* repair --all$/) });
-  expect(alternatives).toMatchObject([{ price: expect.stringContaining('after 0/1500'), command: 'curl' }]);
+test.each(['TimelineBlocked', 'RescueBlocked', 'RescueStalled'] as const)(
+  "%s: a timeline's step and its alternative each keep their command",
+  (kind) => {
+    const alternative = { onlyIf: 'that fails', price: 'commits', text: 'Branch', command: 'curl' };
+    expect(nextSteps([{ kind, ...QUOTE, alternative }])).toMatchObject({
+      recommended: QUOTE,
+      alternatives: [alternative],
+    });
+  },
+);
+
+test("a rescue's own obstacle comes before the disks that it has given up", () => {
+  const causes: Cause[] = [
+    down({ remedy: 'BringBack' }),
+    { kind: 'RescueUnderWay' },
+    { kind: 'RescueStalled', ...QUOTE },
+  ];
+  const { caution, recommended } = nextSteps(causes);
+  expect([caution?.text, recommended]).toEqual([expect.stringContaining('Do not stop a compute'), QUOTE]);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type LateRescue, stepOfLateRescue } from '../../../src/domain/next-steps/late-rescue.ts';
+import type { Lsn } from '../../../src/domain/lsn.ts';
+import { giveUpRescue, type LateRescue, stepOfLateRescue } from '../../../src/domain/next-steps/late-rescue.ts';
 
 const WAITING = { doing: 'The rescue waits', lacksMember: false } as LateRescue;
 const obstacle = { reason: 'Needed', message: 'others need it', isPassing: false, advice: { text: 'Heal them' } };
@@ -13,12 +14,18 @@ test('a restart that waits for another one turns into the restart of all pods, i
   });
 });
 
-test.each([WAITING, HELD, { ...WAITING, lacksMember: true }])('every wait has a branch as its last resort', (late) => {
-  const branch = { action: { kind: 'Status' }, lsn: 0x1500n } as LateRescue['branch'];
-  const { text, action } = stepOfLateRescue({ ...late, branch });
-  expect(action).toBe(branch!.action);
-  expect(text.startsWith(stepOfLateRescue(late).text)).toBe(true);
-  expect(text).toMatch(/Alternative, only if .* Its price: commits after 0\/1500 are left out/);
+test('the last resort is a branch, for which the pageserver has to be named', () => {
+  const request = { kind: 'Status' } as const;
+  expect(giveUpRescue({ kind: 'Branch', lsn: 0x1500n as Lsn, request })).toMatchObject({
+    action: request,
+    price: expect.stringContaining('commits after 0/1500 are left out'),
+  });
+  expect(
+    [true, false].map((hasController) => giveUpRescue({ kind: 'PageserverNotNamed', hasController }).action),
+  ).toEqual([
+    { kind: 'SetCluster', spec: { pageservers: {} } },
+    { kind: 'SetCluster', spec: { pageservers: { urls: ['http://PAGESERVER:9898'] } } },
+  ]);
 });
 
 test('a restart that does not help quotes restore', () => {

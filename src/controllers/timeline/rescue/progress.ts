@@ -21,7 +21,7 @@ import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { stepOfLateRescue } from '../../../domain/next-steps/late-rescue.ts';
-import { createBranch, withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
 import { commandOf } from '../../../domain/advice.ts';
 import { disksLost } from '../../../domain/next-steps/lost-quorum.ts';
 import { addressOf } from '../advise.ts';
@@ -105,7 +105,7 @@ export function inProgress(
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
-  const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, input, { step, rescue }, doing) : undefined;
+  const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, step, doing) : undefined;
   const problem = obstacle ?? late;
   const plan: Plan = {
     kind: 'Wait',
@@ -246,9 +246,8 @@ function describeProblem(
   return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
 }
 
-function describeLate(observed: Observed, input: RescueInput, { step, rescue }: Shown, doing: string): Obstacle {
+function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
   const { safekeepers, repairOutlooks } = observed.cluster;
-  const { pageserver } = input;
   const restarted = step.kind === 'Restart' ? step.id : undefined;
   const { obstacles = [], failure } = restarted === undefined ? {} : repairOutlooks.of(restarted);
   const { text, action } = stepOfLateRescue({
@@ -257,10 +256,6 @@ function describeLate(observed: Observed, input: RescueInput, { step, rescue }: 
     obstacle: obstacles[0],
     failure: failure !== undefined && covers(failure, [observed.record.name.key]) ? failure : undefined,
     deadlock: restarted === undefined ? undefined : repairOutlooks.deadlockOf(restarted),
-    branch:
-      isOverlong(input, rescue) && pageserver.kind === 'Position'
-        ? { action: createBranch(observed, input), lsn: pageserver.lowestLsn }
-        : undefined,
   });
   return { problem: `${text}.`, action };
 }

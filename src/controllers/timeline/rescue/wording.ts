@@ -8,7 +8,7 @@ import type { ReplicaStatus } from '../../../domain/observation.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
-import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
+import { namePageserver } from '../../../domain/next-steps/late-rescue.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep, RescueWait } from '../../../domain/rescue/steps.ts';
@@ -19,6 +19,7 @@ import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { hasWal, relate } from '../../../domain/history/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { beforeStop, byPerson } from '../repair-outcome.ts';
+import { createBranch, toPageserver } from './last-resort.ts';
 
 /** Something that stops a rescue, and what a person has to do about it. */
 export type Obstacle = Pick<RescueEntry, 'refusal'> & Pick<Advice, 'action'> & { readonly problem: string };
@@ -31,7 +32,6 @@ export function describeDisabled(observed: Observed): Obstacle {
   };
 }
 
-const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 const NOT_NAMED = 'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.';
 const BRANCH_POINT_LOST =
   'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
@@ -54,16 +54,13 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
   const branch = (why: string) =>
     refuse(
       `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`,
-      createBranch(observed, input),
+      createBranch(observed, pageserver.kind === 'Position' ? pageserver.lowestLsn : undefined),
     );
   switch (refusal) {
     case 'PageserverNotNamed':
       return cluster.spec.storageController === undefined
-        ? refuse(`${NOT_NAMED} Put its host in place of PAGESERVER.`, {
-            kind: 'SetCluster',
-            spec: { pageservers: { urls: [UNKNOWN_PAGESERVER] } },
-          })
-        : refuse(NOT_NAMED, { kind: 'SetCluster', spec: { pageservers: {} } });
+        ? refuse(`${NOT_NAMED} Put its host in place of PAGESERVER.`, namePageserver(false))
+        : refuse(NOT_NAMED, namePageserver(true));
     case 'PageserverUnreachable':
       return refuse(
         `The pageserver's position is unknown: ${pageserver.kind === 'Unknown' ? pageserver.problem : 'it does not respond'}. Do not restart a pageserver that runs.`,
@@ -279,25 +276,6 @@ function describePhase(rescue: Rescue): string {
     case 'Abandoned':
       return 'is abandoned: it was cancelled, or what is left of the timeline has changed';
   }
-}
-
-export function createBranch(observed: Observed, { pageserver }: RescueInput): Action {
-  const { timelineId } = observed.timeline;
-  const at = pageserver.kind === 'Position' ? formatLsn(pageserver.lowestLsn) : 'LSN';
-  const id = pageserver.kind === 'Position' ? advisedBranchOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
-  return toPageserver(observed, 'POST', 'timeline', {
-    new_timeline_id: id,
-    ancestor_timeline_id: timelineId,
-    ancestor_start_lsn: at,
-  });
-}
-
-function toPageserver({ cluster, timeline }: Observed, method: string, path: string, body: object): Action {
-  const url =
-    cluster.spec.storageController?.url ??
-    cluster.pageservers?.directory.urlOf(timeline.tenantId) ??
-    UNKNOWN_PAGESERVER;
-  return { kind: 'Send', method, body, url: `${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path}` };
 }
 
 /** Advice to stop a compute that would create the replica again after a person has moved it away; otherwise empty. */

@@ -1,0 +1,52 @@
+import type { Action } from '../../../domain/advice.ts';
+import { formatLsn, type Lsn } from '../../../domain/lsn.ts';
+import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
+import { type LastResort, UNKNOWN_PAGESERVER } from '../../../domain/next-steps/late-rescue.ts';
+import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
+import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
+import { isOverlong } from '../../../domain/rescue/rescue.ts';
+import type { Judged, ReconcileContext } from '../steps.ts';
+
+// The branch in which a timeline goes on if it cannot be rescued.
+
+/** Undefined unless the timeline's rescue is stalled, and has lasted so long that a person may give it up. */
+export function findLastResort(context: ReconcileContext, { verdict, rescuing }: Judged): LastResort | undefined {
+  const { cluster, timeline, rescue, paused, clock } = context;
+  if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
+    return undefined;
+  // A refusal that is final names its own way out, and a timeline that has its quorum back needs none.
+  const hasOtherWay =
+    mayRetire(rescuing?.entry?.refusal) || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
+  if (hasOtherWay || !isStalled(verdict)) return undefined;
+  if (cluster.pageservers === undefined)
+    return { kind: 'PageserverNotNamed', hasController: cluster.spec.storageController !== undefined };
+  const answer = cluster.pageservers.positions.read(timeline)?.answer;
+  if (answer?.kind !== 'Position') return undefined;
+  return { kind: 'Branch', lsn: answer.lowestLsn, request: createBranch(context, answer.lowestLsn) };
+}
+
+function isStalled({ conditions }: TimelineVerdict): boolean {
+  return conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+}
+
+/** Without `lsn` the request has placeholders. */
+export function createBranch(context: ReconcileContext, lsn: Lsn | undefined): Action {
+  return toPageserver(context, 'POST', 'timeline', {
+    new_timeline_id: lsn === undefined ? 'NEW' : advisedBranchOf(context.timeline, lsn),
+    ancestor_timeline_id: context.timeline.timelineId,
+    ancestor_start_lsn: lsn === undefined ? 'LSN' : formatLsn(lsn),
+  });
+}
+
+export function toPageserver(
+  { cluster, timeline }: ReconcileContext,
+  method: string,
+  path: string,
+  body: object,
+): Action {
+  const url =
+    cluster.spec.storageController?.url ??
+    cluster.pageservers?.directory.urlOf(timeline.tenantId) ??
+    UNKNOWN_PAGESERVER;
+  return { kind: 'Send', method, body, url: `${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path}` };
+}
