@@ -30,6 +30,8 @@ export interface RepairOutlook {
   readonly hasPodVolume?: boolean | undefined;
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
+  /** Set if its repair waits for another one, and it may stop once the timelines that lack a replica have no computes. */
+  readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
   /** The last failure of the pod's `restore` container. */
   readonly failure?: RestoreFailure | undefined;

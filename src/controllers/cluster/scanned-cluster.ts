@@ -1,7 +1,13 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { acceptedLosses, badReplicas, findRepairs, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
+import {
+  acceptedLosses,
+  badReplicas,
+  findRepairs,
+  isRepairBlocked,
+  isSafeWithoutComputes,
+} from '../../domain/maintenance/repairs.ts';
 import type { Blocker, LastingBlocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING, RESCUING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
@@ -99,7 +105,8 @@ function expectRepairs(
   const complete = ([id, outlook]: [number, RepairOutlook]): [number, RepairOutlook] => {
     const isBlocked = waiting.length > 0 && isRepairBlocked(records, toSafekeeperId(id), isUp);
     const obstacles = isBlocked ? [...outlook.obstacles, NEEDED] : outlook.obstacles;
-    return [id, { ...outlook, obstacles, mayPause: pausable.has(id) || undefined }];
+    const mayPauseIdle = (isBlocked && isSafeWithoutComputes(records, isUp)) || undefined;
+    return [id, { ...outlook, obstacles, mayPause: pausable.has(id) || undefined, mayPauseIdle }];
   };
   const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)), refusalOfAll);
   cluster.schedule.prioritize(waiting.filter(({ verdict }) => changed.includes(Number(verdict?.repair))));

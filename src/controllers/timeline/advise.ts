@@ -76,9 +76,10 @@ export function factsOf(context: ReconcileContext, judged: Judged): Facts {
 export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsRestore = true): PodRestart | undefined {
   const { spec, repairOutlooks } = context.cluster;
   if (spec.source.kind !== 'pods') return undefined;
-  const { pod, refusals, hasPodVolume, mayPause } = repairOutlooks.of(id);
+  const { pod, refusals, hasPodVolume, mayPause, mayPauseIdle } = repairOutlooks.of(id);
   const isDiskNeeded = refusals.some(({ reason }) => reason === 'DiskNeeded');
-  const mayStopInPlace = isDiskNeeded && hasPodVolume === true && mayPause === true && hasLasted(context);
+  const stop = mayPause === true ? 'AnyTime' : mayPauseIdle === true ? 'WithoutComputes' : undefined;
+  const mayStopInPlace = isDiskNeeded && hasPodVolume === true && hasLasted(context) ? stop : undefined;
   return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace };
 }
 

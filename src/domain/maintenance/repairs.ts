@@ -181,6 +181,22 @@ export function isRepairBlocked(
 }
 
 /**
+ * Whether any one safekeeper could stop without a risk, once the timelines that lack a replica have no computes. Without
+ * a compute there is no election in which a hollow replica could vote. It is false while any quorum is lost, because a
+ * compute may then have the last copy of commits.
+ */
+export function isSafeWithoutComputes(
+  records: readonly JudgedTimeline[],
+  isUp: (id: SafekeeperId) => boolean,
+): boolean {
+  return records.every(
+    ({ verdict, isStale }) =>
+      verdict?.isObsolete === true ||
+      (!isStale && quorumOf(verdict) === 'True' && verdict?.sets.flat().every(isUp) === true),
+  );
+}
+
+/**
  * Whether the repair would replace a sealed replica. While the storm brake is on, a timeline reports `ReplicaSealed`
  * only if a compute is waiting on its last replica.
  */

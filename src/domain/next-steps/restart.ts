@@ -22,8 +22,11 @@ export interface PodRestart {
   readonly needsRestore: boolean;
   /** Set if its restart waits for another timeline in trouble, and no other pod may be restarted either. */
   readonly deadlock?: Deadlock | undefined;
-  /** Whether its container may stop for a moment, and the pod has long had to stay because its data would go with it. */
-  readonly mayStopInPlace?: boolean | undefined;
+  /**
+   * Set if the pod has long had to stay because its data would go with it, and its container may stop for a moment.
+   * `WithoutComputes`: only once no timeline that lacks a replica has a compute.
+   */
+  readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
 }
 
 export interface Deadlock {
@@ -42,12 +45,14 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
 }
 
-export function repairInPlace({ id }: PodRestart): Advice {
+export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {
+  const first =
+    mayStopInPlace === 'WithoutComputes'
+      ? 'Their hollow replicas must not vote while it is stopped. So stop the computes of all timelines that lack a replica, until those have all replicas again.'
+      : `So stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause during the next step.`;
   return {
     text:
-      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
-      `So stop this timeline's compute until safekeeper ${id} has its copy. ` +
-      `Commits of other timelines may pause during the next step. ` +
+      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ${first} ` +
       `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
   };
 }

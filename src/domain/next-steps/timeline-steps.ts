@@ -82,7 +82,7 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
-  RepairInPlace: ({ restart }) => restart?.mayStopInPlace === true && repairInPlace(restart),
+  RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
   // An obstacle that also keeps a person from restarting the pod.
   RemoveObstacle: ({ repair, restart }) =>

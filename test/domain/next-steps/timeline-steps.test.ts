@@ -32,7 +32,7 @@ const RESTARTS: PodRestart[] = [[], [NEEDED], [NO_RESTORE], [NO_RESTORE, NEEDED]
 const HELD = { id, pod: 'sk-3', refusals: [NEEDED], needsRestore: true };
 RESTARTS.push(...[undefined, NEEDED, NO_RESTORE].map((refusalOfAll) => ({ ...HELD, deadlock: { refusalOfAll } })), {
   ...HELD,
-  mayStopInPlace: true,
+  mayStopInPlace: 'AnyTime',
 });
 
 /** Each part of a trouble, with its values. */

@@ -32,6 +32,10 @@ const forEach = (
 });
 const addNode = ({ nodes, time }: World) => nodes!.add(`added-${Math.floor(time.nowMs)}`);
 const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
+const lackingReplicas = ({ neon, resources }: World) =>
+  neon.liveTimelines.filter(
+    (each) => (resources.objectOf(each)?.status?.state ?? 'AllReplicasPresent') !== 'AllReplicasPresent',
+  );
 
 async function restartAll(world: World): Promise<void> {
   for (const safekeeper of world.inService) {
@@ -90,6 +94,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach(
       (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartContainer(each)),
     ),
+  },
+  'stops the computes of timelines that lack a replica': {
+    words: /stop the computes of all timelines that lack a replica/,
+    applies: (world) => lackingReplicas(world).some(({ compute }) => compute !== undefined),
+    perform: (world) => lackingReplicas(world).forEach((each) => (each.compute = undefined)),
   },
   'stops the compute for the copy': {
     words: /stop this timeline's compute until safekeeper \d+ has its copy/,
