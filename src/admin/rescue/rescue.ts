@@ -235,7 +235,7 @@ function problemOf(session: Session, { status }: SafekeeperTimeline): Note | und
   const { rescue: entry, conditions, message, alternative } = status ?? {};
   const isStalled = entry?.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
   const problem = entry?.problem ?? (isStalled ? message : undefined);
-  const more = alternative === undefined ? '' : ' If nothing helps, the status offers a last resort.';
+  const more = alternative === undefined ? '' : ' If that does not help, the status offers an alternative.';
   return problem === undefined ? undefined : { problem: problem + more, command: readCommand(entry, session) };
 }
 

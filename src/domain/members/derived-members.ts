@@ -71,6 +71,7 @@ function contradiction(
       kind: 'MembersUnknown',
       message: `${named}, but safekeeper ${active.id} has ${evidence}. Name the safekeepers that the compute uses.`,
       remedy: 'CorrectMembers',
+      ahead: active.status.computes > 0 ? undefined : active.id,
     };
   }
   // Do not wait for a safekeeper that is gone for good, because it will never respond.

@@ -69,4 +69,10 @@ export type MemberResolution =
   /** The members are probably these. That is enough to report a healthy timeline, but not to restore a replica. */
   | { readonly kind: 'MembersUnsure'; readonly members: Members; readonly message: string }
   | { readonly kind: 'GenerationConflict'; readonly message: string }
-  | { readonly kind: 'MembersUnknown'; readonly message: string; readonly remedy?: Remedy };
+  | {
+      readonly kind: 'MembersUnknown';
+      readonly message: string;
+      readonly remedy?: Remedy;
+      /** A safekeeper that is not named as a member, has no compute, and has later WAL than all that are. */
+      readonly ahead?: SafekeeperId | undefined;
+    };

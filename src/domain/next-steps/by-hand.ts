@@ -1,6 +1,7 @@
 import { type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
+import type { Alternative } from './way.ts';
 
 // The work on a disk, on an object or in Neon that ends each cause. The timelines' table decides whether it is the
 // next step: in a pod, for example, a restart takes the place of work on the disk.
@@ -35,6 +36,8 @@ interface Causes {
   MembersDiffer: { readonly declaredIn: string; readonly members: Ids };
   /** The storage controller has other members than the timeline's configuration. */
   ConfigurationDiffers: object;
+  /** A safekeeper that `spec.members` does not name has later WAL than all that it names. */
+  OutsiderAhead: { readonly id: SafekeeperId };
   DeletedAtController: object;
   PartlyDeleted: { readonly left: Ids };
   /** `keep` is the annotation that keeps the branch. */
@@ -92,6 +95,11 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
   ConfigurationDiffers: () => ({ text: 'Repeat the migration that the storage controller did last' }),
+  OutsiderAhead: ({ id }) => ({
+    text:
+      `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name it in spec.members. ` +
+      'If it is a former member, stop the compute first, and put it back into neon.safekeepers too, in place of the safekeeper that replaced it',
+  }),
   DeletedAtController: () => ({ text: 'If the other safekeepers keep it, send them this', action: DELETE_REPLICA }),
   PartlyDeleted: ({ left }) => ({
     text: `If the deletion was intended, delete the timeline on safekeeper ${left.join(' and ')}, too`,
@@ -114,6 +122,17 @@ export function workFor(cause: HandCause): Advice {
   if (cause.kind === 'IdConflict' || cause.kind === 'TokenRefused' || cause.kind === 'ControllerRefuses')
     return restoreAccess(cause);
   return (WORK[cause.kind] as (cause: HandCause) => Advice)(cause);
+}
+
+/** The way out that gives something up, if the cause has one. */
+export function insteadOf(cause: HandCause): Alternative | undefined {
+  if (cause.kind !== 'OutsiderAhead') return undefined;
+  return {
+    onlyIf: `no compute uses safekeeper ${cause.id}, and no pageserver has its later WAL`,
+    price: `commits that only safekeeper ${cause.id} has are lost`,
+    text: `Delete that replica by sending this to safekeeper ${cause.id}`,
+    action: DELETE_REPLICA,
+  };
 }
 
 function finishChange(target: Ids): Advice {

@@ -2,7 +2,7 @@ import type { Action, Advice } from '../advice.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
-import { type HandCause, workFor } from './by-hand.ts';
+import { type HandCause, insteadOf, workFor } from './by-hand.ts';
 import { giveUpRescue, type LastResort } from './late-rescue.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
 import { type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
@@ -140,8 +140,9 @@ export function nextStepOf(trouble: TimelineTrouble): NextStep {
   return { ...firstAnswer(trouble), alternative: alternativeOf(trouble) };
 }
 
-function alternativeOf({ lastResort }: TimelineTrouble): Alternative | undefined {
-  return lastResort === undefined ? undefined : giveUpRescue(lastResort);
+function alternativeOf({ lastResort, cause }: TimelineTrouble): Alternative | undefined {
+  if (lastResort !== undefined) return giveUpRescue(lastResort);
+  return cause === undefined || isLostQuorum(cause) ? undefined : insteadOf(cause);
 }
 
 function firstAnswer(trouble: TimelineTrouble): NextStep {

@@ -88,7 +88,10 @@ export function planRecovery(given: PlanInput): Planned {
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
     const replicas = judgeAll(input);
     const remedy = resolution.kind === 'MembersUnknown' ? (resolution.remedy ?? 'NameMembers') : 'CorrectMembers';
-    const plan = planDeletion(input, undefined, replicas) ?? blocked(resolution.kind, resolution.message, remedy);
+    const id = resolution.kind === 'MembersUnknown' ? resolution.ahead : undefined;
+    const cause = id === undefined ? undefined : ({ kind: 'OutsiderAhead', id } as const);
+    const plan =
+      planDeletion(input, undefined, replicas) ?? blocked(resolution.kind, resolution.message, remedy, cause);
     return { plan, members: undefined, replicas, baseline: input.baseline, donor: undefined };
   }
   const { members } = resolution;
