@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
 import { isHealthy, rescueOf } from './checks/truth.ts';
+import { NAMESPACE } from './machine/kubernetes.ts';
 import { json, type Request } from './machine/network.ts';
+import { emptyReplica } from './neon/safekeeper.ts';
 import type { Person } from './person/person.ts';
+import { Terminal } from './person/terminal.ts';
 import { scenario } from './play.ts';
 import type { Setup } from './setup.ts';
+import { handOver } from './steps/members.ts';
 import type { World } from './world.ts';
 
 // Troubles that random histories lack. The referee judges each piece of advice.
@@ -135,4 +139,67 @@ test('a quota refuses all pods, and a new operator has none to try', async () =>
     await world.pass(40);
   });
   expect(end.protection!.obstacles.exceedsQuota).toBe(false);
+});
+
+const plugin = (world: World, ...words: string[]) => new Terminal(world).runPlugin([...words, '-n', NAMESPACE]);
+
+/** Every answer to "To do" until the cluster is safe again. */
+async function watchTodo(world: World): Promise<string[]> {
+  const answers = new Set<string>();
+  await world.within(30, () => !world.resources.saysSafe);
+  for (let count = 0; count < 200 && !world.resources.saysSafe; count++, await world.pass(0.5)) {
+    const { text } = await plugin(world, 'status');
+    answers.add(/To do: +(.*?)\n +May stop one/s.exec(text)![1]!);
+  }
+  expect(world.resources.saysSafe).toBe(true);
+  return [...answers];
+}
+
+const HEEDING = { isProtected: true, source: 'Pods', busy: 1, failurePolicy: 'Fail' } as const;
+
+test.each([
+  ['Parallel', '--all'],
+  ['OrderedReady', '--all'],
+  ['OrderedReady', '2'],
+] as const)('%s: nothing is to be done while the pods of repair %s start', async (nodes, which) => {
+  await scenario({ ...HEEDING, nodes }, async (world) => {
+    await world.pass(70);
+    expect((await plugin(world, 'repair', which, '--yes')).code).toBe(0);
+    expect(await watchTodo(world)).toEqual(['Nothing.']);
+  });
+});
+
+test('hollow replicas on two safekeepers with an emptyDir are repaired in their pods', async () => {
+  const end = await attend({ volume: 'EmptyDir', timelines: 2, busy: 0 }, async (world) => {
+    world.resources.edit({ recovery: { maxLost: '100%' } });
+    for (const [at, timeline] of world.neon.timelines.entries()) {
+      world.neon.safekeeper(at + 1).disk.set(timeline, emptyReplica());
+      world.restartContainer(world.neon.safekeeper(at + 1));
+    }
+    await world.pass(240);
+    expect((await plugin(world, 'status')).text).toContain('stop the computes of all timelines that lack a replica');
+  });
+  expect(end.neon.timelines.some((each) => each.hasLostCommits)).toBe(false);
+});
+
+test('a former member with the latest WAL is taken back, and the timeline goes on from it', async () => {
+  const end = await attend({ source: 'List', isProtected: false, safekeepers: 4 }, async (world) => {
+    const { neon, resources } = world;
+    const timeline = neon.timelines[0]!;
+    const [from, to] = [timeline.members[2]!, [1, 2, 3, 4].find((id) => !timeline.members.includes(id))!];
+    world.backUp();
+    await world.pass(20);
+    timeline.compute = undefined;
+    neon.safekeeper(to).install(timeline, { ...neon.safekeeper(from).replica(timeline)! });
+    handOver(timeline, from, to);
+    neon.setComputeList(timeline, timeline.members);
+    await world.pass(70);
+    resources.editObject(timeline, { members: timeline.members });
+    await world.pass(70);
+    for (const id of timeline.members) world.rollBack(neon.safekeeper(id));
+    await world.pass(70);
+    const { text } = await plugin(world, 'status');
+    expect(text).toMatch(/Recommended: .*Keep the replica of safekeeper \d.*\n +Alternative, only if .* Its price: /s);
+  });
+  expect(end.neon.timelines[0]!.hasLostCommits).toBe(false);
 });

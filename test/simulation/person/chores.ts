@@ -2,7 +2,7 @@ import { annotations } from '../../../src/api/names.ts';
 import { rescueOf } from '../checks/truth.ts';
 import { adopt, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
-import { needingNewList, updateComputeLists } from '../steps/members.ts';
+import { handOver, needingNewList, updateComputeLists } from '../steps/members.ts';
 import { bringBack } from '../steps/outages.ts';
 import type { World } from '../world.ts';
 import { Pageserver, PAGESERVER_URL } from '../neon/pageserver.ts';
@@ -114,6 +114,19 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /[Ss]et spec.members to|Name the safekeepers that the compute uses/,
     applies: hasTimeline,
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
+  },
+  'takes the former member back': {
+    words: /Keep the replica of safekeeper \d+, which may have the last copy/,
+    applies: (_world, { timeline, safekeepers }) => timeline?.computeList.includes(safekeepers[0]!.id) === false,
+    perform({ neon, resources }, { timeline, safekeepers }) {
+      // The member with the least WAL makes room.
+      const endOn = (id: number) => neon.safekeeper(id).replica(timeline!)?.log.end ?? -1;
+      const [successor] = timeline!.members.toSorted((a, b) => endOn(a) - endOn(b));
+      timeline!.compute = undefined;
+      handOver(timeline!, successor!, safekeepers[0]!.id);
+      neon.setComputeList(timeline!, timeline!.members);
+      resources.editObject(timeline!, { members: timeline!.members });
+    },
   },
   'says which safekeeper a pod is': {
     words: /^.*say which safekeeper pod safekeeper-\d+/,

@@ -128,7 +128,7 @@ function spareFor(world: World, timeline: Timeline): number {
 }
 
 /** The successor takes the place of a member, and has to keep its promises. */
-function handOver(timeline: Timeline, from: number, to: number): void {
+export function handOver(timeline: Timeline, from: number, to: number): void {
   if (!timeline.members.includes(from)) return;
   timeline.membership = { generation: 0, members: timeline.members.map((id) => (id === from ? to : id)) };
   timeline.promises.set(to, { ...timeline.promiseOf(from) });

@@ -361,7 +361,7 @@ test('a refill by restore needs nobody until it is late', () => {
     'cyan Restoring: The restore container refills safekeeper 2: 2 timelines to go. The rate is 3 a minute. Done in about 40s.',
   );
   expect(ask('todo', endingAt('2026-01-01T12:00:40Z'))).toBe('green Nothing:');
-  expect(ask('todo', endingAt('2026-01-01T11:59:00Z'))).toContain('kubectl logs sk-2 -c restore');
+  expect(ask('todo', endingAt('2026-01-01T11:57:00Z'))).toContain('kubectl logs sk-2 -c restore');
 });
 
 test('no safekeeper may stop while the pods allow no eviction', () => {
@@ -408,4 +408,47 @@ test.each([
   const claims: Claims = { ...PULLING, Stalled: ['True', 'ReplicaHollow'] };
   const status = { ...waitingStatus('Idle'), conditions: conditions(claims), advice: { text } };
   expect(viewOf(having(many(2, 'blocked', status))).answers.todo.notes[0]?.text).toMatch(price);
+});
+
+test('restore gets time to show progress, and less of it while commits have stopped', () => {
+  const waiting = (scene: Scene, ids: number[], since: string) =>
+    withStatus(scene, {
+      safekeepers: scene.cluster.status?.safekeepers?.map((each) =>
+        ids.includes(each.id) ? { ...each, reachable: false, waiting: true } : each,
+      ),
+      internal: { starts: ids.map((safekeeper) => ({ safekeeper, since: `2026-01-01T${since}Z` })) },
+    });
+  expect(ask('todo', waiting(healthy(8), [2], '11:59:00'))).toBe('green Nothing:');
+  expect(ask('todo', waiting(healthy(8), [2], '11:57:00'))).toContain('The log of restore');
+  expect(ask('todo', waiting(outage(8), [1, 3], '11:59:50'))).toBe('green Nothing:');
+  expect(ask('todo', waiting(outage(8), [1, 3], '11:59:00'))).toContain('The log of restore');
+});
+
+test("a stalled rescue's own step is recommended, and its last resort is the alternative", () => {
+  const claims: Claims = {
+    ...PULLING,
+    QuorumIntact: ['False', 'QuorumLost'],
+    Reconciling: ['True', 'Rescuing'],
+    Stalled: ['True', 'Rescuing'],
+  };
+  const plan = {
+    id: 'a',
+    lsn: '0/1',
+    committedLsn: '0/1',
+    walLostBytes: 0,
+    hasCompute: false,
+    absent: [],
+    deletes: [],
+  };
+  const status = {
+    ...waitingStatus('Idle'),
+    conditions: conditions(claims),
+    rescue: { ...plan, phase: 'Seeding', problem: 'Restart them.', command: 'repair' } as const,
+    alternative: { onlyIf: 'that fails', price: 'commits', text: 'Branch.', command: 'curl' },
+  };
+  expect(viewOf(having(many(1, 'stuck', status))).answers.todo.notes).toMatchObject([
+    { text: expect.stringMatching(/^Do not stop a compute/) },
+    { text: 'Recommended: Restart them.', command: 'repair' },
+    { text: expect.stringMatching(/^Alternative, only if that fails. Its price: commits. For stuck/), command: 'curl' },
+  ]);
 });
