@@ -18,6 +18,11 @@ export interface Quote {
 
 /** What each kind of cause has to tell. `who` names timelines. */
 interface Causes {
+  /** `webhook` is the configuration that may hold pods and drains back. `retry` is an annotation that wakes workloads. */
+  NoOperator: {
+    readonly webhook: string | undefined;
+    readonly retry: { readonly key: string; readonly value: string };
+  };
   NoAccess: { readonly problem: AccessCause };
   NoPods: { readonly wereSeen: boolean };
   /** The obstacle to a rescue that is under way, and that has all the safekeepers that it needs. */
@@ -103,6 +108,25 @@ function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
  * that gives something up returns an {@link Alternative}.
  */
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
+  NoOperator: ({ webhook, retry }) => {
+    const look: Advice = {
+      text: "Find out why the operator's pods do not run. If it has none, install it again",
+      action: { kind: 'ListOperators' },
+    };
+    if (webhook === undefined) return [look];
+    const uninstall: Alternative = {
+      onlyIf: 'the operator cannot be started, and new pods or drains wait for it',
+      price:
+        'new pods lack the restore container, so start no safekeeper on an empty disk until you have installed the operator again',
+      text: "Uninstall the operator's webhook, which also removes its disruption budgets",
+      action: { kind: 'DeleteWebhook', name: webhook },
+      sequel: {
+        text: 'After that alternative, have the missing pods created at once',
+        action: { kind: 'RetryWorkloads', ...retry },
+      },
+    };
+    return [look, uninstall];
+  },
   NoAccess: ({ problem }) => [restoreAccess(problem)],
   // A pod that is gone cannot be described, so the command lists the refusals.
   NoPods: ({ wereSeen }) => [
@@ -250,7 +274,7 @@ export function listSteps<About>({ caution, recommended, alternatives, later }: 
   return [
     ...cautions,
     alternatives.length + later.length === 0 ? recommended : lead('Recommended', recommended),
-    ...alternatives.map(marked),
+    ...alternatives.flatMap((way) => [marked(way), ...(way.sequel === undefined ? [] : [way.sequel])]),
     ...later.map((step) => lead('Afterwards', step)),
   ];
 }

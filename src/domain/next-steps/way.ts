@@ -6,6 +6,8 @@ export interface Alternative extends Advice {
   readonly onlyIf: string;
   /** Completes "Its price:". */
   readonly price: string;
+  /** A second command that belongs to it. */
+  readonly sequel?: Advice;
 }
 
 /** A harmless step, or an alternative to it. */
@@ -18,6 +20,6 @@ export function isAlternative(way: Way): way is Alternative {
 /** Puts the mark, the condition and the price of an alternative before its text, so that nobody reads the command first. */
 export function marked(way: Way): Advice {
   if (!isAlternative(way)) return way;
-  const { onlyIf, price, text, ...rest } = way;
+  const { onlyIf, price, text, sequel: _sequel, ...rest } = way;
   return { ...rest, text: `Alternative, only if ${onlyIf}. Its price: ${price}. ${text}` };
 }

@@ -1,3 +1,4 @@
+import type { SafekeeperCluster } from '../../api/resources.ts';
 import { countOf, sentence } from '../../base/text.ts';
 import { type CauseKind, listSteps, nextSteps, type Step } from '../../domain/next-steps/cluster-steps.ts';
 import { commandFor } from './advice.ts';
@@ -22,15 +23,15 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const isUrgent = (isStopped && !isHealing) || (isBlocked && !isTidying);
   const steps = nextSteps(isUrgent ? [...causes, { kind: 'Unexplained' }] : causes);
   if (steps.recommended === undefined) return answer('green', 'Nothing');
-  const notes = listSteps(steps).map((step) => noteOf(step, facts, context));
+  const notes = listSteps(steps).map((step) => noteOf(step, cluster, context));
   return isUrgent
     ? { style: 'red', verdict: 'Needs you', notes }
     : { style: 'yellow', verdict: countOf(1 + steps.later.length, 'step'), notes };
 }
 
-function noteOf(
+export function noteOf(
   { text, action, note, about, ...step }: Step<TimelineGroup>,
-  { cluster }: ClusterFacts,
+  cluster: SafekeeperCluster,
   context: ViewContext,
 ): Note {
   const command = action === undefined ? step.command : commandFor(about?.example ?? cluster, action, context);

@@ -1,8 +1,8 @@
 import { annotations, MANAGED_BY } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { marked } from '../../domain/next-steps/way.ts';
-import { commandFor } from './advice.ts';
-import { answer, type Note } from './answer.ts';
+import { type Cause, listSteps, nextSteps } from '../../domain/next-steps/cluster-steps.ts';
+import { answer } from './answer.ts';
+import { noteOf } from './todo.ts';
 import type { ViewContext } from './view-context.ts';
 
 /** What can still be said of a cluster that no operator manages. */
@@ -13,11 +13,7 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
   const commits = waits
     ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
     : 'Commits do not depend on the operator.';
-  const others = wayOut(cluster, context);
-  const look = {
-    text: `${others.length === 0 ? '' : 'Recommended: '}Find out why the operator's pods do not run. If it has none, install it again.`,
-    command: commandFor(cluster, { kind: 'ListOperators' }, context),
-  };
+  const notes = listSteps(nextSteps([causeOf(cluster)])).map((step) => noteOf(step, cluster, context));
   return {
     commits: answer('dim', 'Unknown', commits),
     loss: answer('dim', 'Unknown'),
@@ -25,34 +21,13 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
     protection: answer('dim', 'Unknown'),
     pageservers: answer('dim', 'Unknown'),
     work: answer('dim', 'Nothing'),
-    todo: { style: 'yellow', verdict: 'Check the operator', notes: [look, ...others] } as const,
+    todo: { style: 'yellow', verdict: 'Check the operator', notes } as const,
   };
 }
 
-function wayOut(cluster: SafekeeperCluster, context: ViewContext): Note[] {
+function causeOf({ metadata, spec, status }: SafekeeperCluster): Cause {
   // Releases up to 0.3.0 do not store the name.
-  const usual = cluster.spec.protection?.injectRestore === true ? `${MANAGED_BY}-webhook` : undefined;
-  const name = cluster.status?.protection?.injection?.webhook ?? usual;
-  if (name === undefined) return [];
-  const retry = {
-    kind: 'RetryWorkloads',
-    key: annotations.retry,
-    value: cluster.metadata.resourceVersion ?? 'now',
-  } as const;
-  const { text } = marked({
-    onlyIf: 'the operator cannot be started, and new pods or drains wait for it',
-    price:
-      'new pods lack the restore container, so start no safekeeper on an empty disk until you have installed the operator again',
-    text: "Uninstall the operator's webhook, which also removes its disruption budgets.",
-  });
-  return [
-    {
-      text,
-      command: commandFor(cluster, { kind: 'DeleteWebhook', name }, context),
-    },
-    {
-      text: 'After that alternative, have the missing pods created at once.',
-      command: commandFor(cluster, retry, context),
-    },
-  ];
+  const usual = spec.protection?.injectRestore === true ? `${MANAGED_BY}-webhook` : undefined;
+  const retry = { key: annotations.retry, value: metadata.resourceVersion ?? 'now' };
+  return { kind: 'NoOperator', webhook: status?.protection?.injection?.webhook ?? usual, retry };
 }

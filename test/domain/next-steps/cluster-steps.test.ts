@@ -25,6 +25,7 @@ const consent = (isDiskExpected: boolean): Cause => ({
 });
 
 const CAUSES: Cause[] = [
+  { kind: 'NoOperator', webhook: 'hook', retry: { key: 'retry', value: '1' } },
   { kind: 'NoPods', wereSeen: true },
   ...REMEDIES.flatMap((remedy) =>
     [{}, { isCordoned: true }, { isBack: true }, { signOfLife: 'it responds' }].map((each) =>
@@ -77,7 +78,7 @@ const TROUBLES = CAUSES.flatMap((a, i) => [
   [a],
   ...CAUSES.slice(i + 1).flatMap((b, j) => [[a, b], ...CAUSES.slice(i + j + 2).map((c) => [a, b, c])]),
 ]);
-const COSTLY = ['Repair', 'GiveUpDisk', 'Rescue', 'RescueWithout', 'TaintOutOfService'];
+const COSTLY = ['Repair', 'GiveUpDisk', 'Rescue', 'RescueWithout', 'TaintOutOfService', 'DeleteWebhook'];
 
 test('every row has a cause here', () => {
   expect(new Set(CAUSES.map(({ kind }) => kind))).toEqual(new Set(CAUSE_KINDS));
