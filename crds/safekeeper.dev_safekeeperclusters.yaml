@@ -1122,6 +1122,30 @@ spec:
                         - message
                         - since
                       type: object
+                    starts:
+                      description: Safekeepers that are starting, and have not responded yet.
+                      items:
+                        properties:
+                          safekeeper:
+                            description: Id of the safekeeper.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          since:
+                            description: When its pod was deleted for a repair, or when restore first responded in its place.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                        required:
+                          - safekeeper
+                          - since
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - safekeeper
+                      x-kubernetes-list-type: map
                   type: object
                 lease:
                   description: The Lease that the operator renews while it manages this cluster. Absent when it runs without leader

@@ -263,6 +263,62 @@ spec:
                   required:
                     - text
                   type: object
+                alternative:
+                  description: A way out that costs something, if the step of the message is impossible or does not help.
+                  properties:
+                    command:
+                      description: The command for that, if there is one.
+                      maxLength: 2048
+                      type: string
+                    invocation:
+                      description: The command as a value, if it goes to the API server.
+                      properties:
+                        args:
+                          description: Its arguments.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        containerArgs:
+                          description: What follows `--`.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        program:
+                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                          enum:
+                            - Kubectl
+                            - Plugin
+                            - Decode
+                          type: string
+                      required:
+                        - program
+                        - args
+                      type: object
+                      x-kubernetes-map-type: atomic
+                    onlyIf:
+                      description: When it is right. It completes "only if".
+                      maxLength: 2048
+                      type: string
+                    price:
+                      description: What it gives up.
+                      maxLength: 2048
+                      type: string
+                    text:
+                      description: What to do.
+                      maxLength: 2048
+                      type: string
+                  required:
+                    - onlyIf
+                    - price
+                    - text
+                  type: object
+                  x-kubernetes-map-type: atomic
                 baseline:
                   description: "The stored history of the timeline: how far its WAL was committed, and in which terms. It outlives the
                     replicas. A replica that contradicts it is hollow. Growing WAL alone updates it once an hour at

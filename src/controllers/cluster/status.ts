@@ -137,7 +137,6 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
       [maintenance?.needed, maintenance?.detached, maintenance?.gone, maintenance?.message],
       safekeepers?.map(({ restarting }) => restarting),
-      status.internal?.starts?.map(({ safekeeper, since }) => [safekeeper, since]),
       safekeepers?.map(
         ({ id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
           return [id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, count, lost];
@@ -167,6 +166,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
   return (
     significantFields(before) !== significantFields(after) ||
     hasDiskChanged(before, after) ||
+    !semanticEqual(before.internal?.starts, after.internal?.starts) ||
     !semanticEqual(before.lease, after.lease) ||
     before.records?.keepsLedger !== after.records?.keepsLedger ||
     !semanticEqual(before.records?.groups, after.records?.groups) ||
