@@ -155,7 +155,7 @@ async function watchTodo(world: World): Promise<string[]> {
   return [...answers];
 }
 
-const HEEDING = { isProtected: true, source: 'Pods', busy: 1, failurePolicy: 'Fail' } as const;
+const HEEDING = { isProtected: true, source: 'Pods', busy: 1, failurePolicy: 'Fail', restartPods: true } as const;
 
 test.each([
   ['Parallel', '--all'],
