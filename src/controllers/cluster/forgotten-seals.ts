@@ -1,10 +1,8 @@
-import { nameAll, shellWord } from '../../base/text.ts';
-import { podMarks } from '../../api/protection.ts';
-import type { Action, Alarm } from '../../domain/advice.ts';
+import { nameAll } from '../../base/text.ts';
+import type { Alarm } from '../../domain/advice.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { liftSeals } from '../access/discovery/lift-seals.ts';
-import { formatLifted } from '../access/discovery/lifted-seals.ts';
+import { liftAndAnnotate, sealsLeftIn } from '../access/discovery/lift-seals.ts';
 import { liftLeftoverSeals } from '../../domain/next-steps/notice-steps.ts';
 import { REASONS } from '../../domain/conditions/reasons.ts';
 
@@ -59,18 +57,4 @@ export function describeForgottenSeals(cluster: ClusterRuntime): Alarm | undefin
     message: `${REASONS.LeftoverSeals} Timelines: ${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}.`,
     advice: liftLeftoverSeals(lifts),
   };
-}
-
-function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {
-  return sealed?.timelines.filter((id) => lifted?.timelineIds.includes(id) !== true) ?? [];
-}
-
-/** The command that lifts the pod's seals of the timelines in `only`, or all its seals, and annotates the pod. */
-function liftAndAnnotate(pod: SafekeeperPod, only: readonly string[] | undefined): Action | undefined {
-  const { name, sealed, lifted } = pod;
-  const own = sealsLeftIn(pod).filter((id) => only?.includes(id) ?? true);
-  const lift = liftSeals(pod, only === undefined ? ['*'] : own.map(shellWord));
-  if (own.length === 0 || lift === undefined || lifted === undefined) return undefined;
-  const value = formatLifted({ ...lifted, timelineIds: [...lifted.timelineIds, ...own] }, sealed?.timelines ?? []);
-  return { kind: 'Sequence', steps: [lift, { kind: 'AnnotatePod', pod: name, key: podMarks.lifted, value }] };
 }

@@ -221,7 +221,8 @@ export class ClusterRuntime {
    * many seals to name them all, every missing replica counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
-    const sealed = this.podOf(id)?.sealed;
+    const { sealed, lifted } = this.podOf(id) ?? {};
+    if (lifted?.timelineIds.includes(timelineId) === true) return undefined;
     if (sealed === undefined || (sealed.count === sealed.timelines.length && !sealed.timelines.includes(timelineId)))
       return undefined;
     const restartsPod = this.spec.protection?.injectRestore === true && this.repairOutlooks.isManaged(id);

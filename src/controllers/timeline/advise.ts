@@ -9,6 +9,7 @@ import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import { isWitness } from '../../domain/replicas/replica-state.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { liftAndAnnotate } from '../access/discovery/lift-seals.ts';
 import { findLastResort } from './rescue/last-resort.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
@@ -79,8 +80,11 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
   const { pod, refusals, hasPodVolume, mayPause, mayPauseIdle } = repairOutlooks.of(id);
   const isDiskNeeded = refusals.some(({ reason }) => reason === 'DiskNeeded');
   const stop = mayPause === true ? 'AnyTime' : mayPauseIdle === true ? 'WithoutComputes' : undefined;
-  const mayStopInPlace = isDiskNeeded && hasPodVolume === true && hasLasted(context) ? stop : undefined;
-  return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace };
+  const hasToStay = isDiskNeeded && hasLasted(context);
+  const mayStopInPlace = hasToStay && hasPodVolume === true ? stop : undefined;
+  const sealedPod = hasToStay ? context.cluster.podOf(id) : undefined;
+  const liftsSeal = sealedPod === undefined ? undefined : liftAndAnnotate(sealedPod, [context.timeline.timelineId]);
+  return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace, liftsSeal };
 }
 
 /**

@@ -14,6 +14,8 @@ export interface LateRescue {
   /** Why the operator does not restart the pod that the rescue waits for. */
   readonly obstacle: Refusal | undefined;
   readonly deadlock: Deadlock | undefined;
+  /** The name of that pod. */
+  readonly pod?: string | undefined;
   /** Why `restore` has not repaired the timeline at that pod's last restart. */
   readonly failure?: { readonly reason: string; readonly message: string } | undefined;
 }
@@ -25,12 +27,17 @@ export type LastResort =
 
 export const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 
-export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, failure }: LateRescue): Advice {
+export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, failure }: LateRescue): Advice {
   if (lacksMember) return { text: `${doing}, which is no longer in the cluster. Add it again` };
   if (obstacle === undefined && failure !== undefined) {
     const reported = `Its restore container reports ${failure.reason}: ${sentence(failure.message)}`;
     return { text: `${doing}, which has not helped so far. ${reported} Remove that cause` };
   }
+  if (obstacle === undefined && pod !== undefined)
+    return {
+      text: `${doing}, which takes long. The log of its restore container says what the last restart did`,
+      action: { kind: 'Logs', pod, container: 'restore' },
+    };
   if (obstacle === undefined)
     return {
       text: `${doing}, which takes long. Check that the safekeepers and the pageserver run, and read their logs`,

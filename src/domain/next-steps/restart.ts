@@ -1,4 +1,4 @@
-import type { Advice } from '../advice.ts';
+import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 
 /** An objection of protection/disruptions/gate.ts to the restart of a pod. */
@@ -27,6 +27,8 @@ export interface PodRestart {
    * `WithoutComputes`: only once no timeline that lacks a replica has a compute.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
+  /** The command that removes the timeline's seal in the running pod. Set if that pod has long had to stay, as above. */
+  readonly liftsSeal?: Action | undefined;
 }
 
 export interface Deadlock {
@@ -43,6 +45,17 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
     };
   const { isPassing, message, advice } = refusalOfAll;
   return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
+}
+
+/** Stops no safekeeper. The operator then copies the replica as it does any lost one. */
+export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
+  return {
+    text:
+      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
+      `So stop this timeline's compute until safekeeper ${id} has its copy, because a compute would create an empty replica there. ` +
+      'Then remove the seal, and the operator copies the replica',
+    action: liftsSeal,
+  };
 }
 
 export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {

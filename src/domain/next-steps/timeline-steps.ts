@@ -5,7 +5,7 @@ import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { type HandCause, insteadOf, workFor } from './by-hand.ts';
 import { giveUpRescue, type LastResort } from './late-rescue.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
-import { type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
+import { liftSealInPlace, type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
 import { type Alternative, marked } from './way.ts';
 
 // The table that says what a person should do about one timeline.
@@ -82,6 +82,8 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
+  LiftSealInPlace: ({ reason, restart }) =>
+    reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
   // An obstacle that also keeps a person from restarting the pod.

@@ -7,6 +7,7 @@ import { marked } from '../../domain/next-steps/way.ts';
 import { offerRescue } from '../../domain/next-steps/lost-quorum.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
+import { lineForReader } from './commands.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
 import { type Action, type Address, commandOf } from '../../domain/advice.ts';
@@ -115,7 +116,8 @@ export function advisedCommand({ status }: SafekeeperTimeline, context: ViewCont
 
 function withConnection(stored: StoredCommand | undefined, context: ViewContext): Pick<Advice, 'command'> {
   const command = readCommand(stored, context);
-  return command === undefined ? {} : { command };
+  // Several calls in one line are stored only as text.
+  return command === undefined ? {} : { command: lineForReader(command, context) };
 }
 
 /** Whether the object itself is paused. A timeline may also be paused by its cluster. */

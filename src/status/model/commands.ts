@@ -27,12 +27,16 @@ export function readFix({ fix, fixParts }: StoredFinding, reader: Reader): strin
  * `commandOf` cannot have written stays as it is.
  */
 export function forReader(text: string, reader: Reader): string {
-  if ((reader.connectionArguments ?? '') === '') return text;
-  const write = (call: string) => {
+  return text.replaceAll(BETWEEN_BACKTICKS, (line) => lineForReader(line, reader));
+}
+
+/** Like {@link forReader}, for one command line. */
+export function lineForReader(line: string, reader: Reader): string {
+  if ((reader.connectionArguments ?? '') === '' || !CALLS.test(line)) return line;
+  return line.replaceAll(CALL, (call) => {
     const invocation = parseCall(call);
     return invocation === undefined ? call : lineOf(invocation, reader);
-  };
-  return text.replaceAll(BETWEEN_BACKTICKS, (line) => (CALLS.test(line) ? line.replaceAll(CALL, write) : line));
+  });
 }
 
 /** Undefined for another program than kubectl, and for a call that names its connection. */

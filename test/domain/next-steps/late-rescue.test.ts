@@ -28,7 +28,12 @@ test('the last resort is a branch, for which the pageserver has to be named', ()
   ]);
 });
 
-test('a restart that does not help quotes restore', () => {
+test('a restart that does not help leads to what restore has said', () => {
+  expect(stepOfLateRescue({ ...WAITING, pod: 'sk-1' }).action).toEqual({
+    kind: 'Logs',
+    pod: 'sk-1',
+    container: 'restore',
+  });
   const failure = { reason: 'DiskFull', message: '3 GiB are missing' };
   expect(stepOfLateRescue({ ...WAITING, failure }).text).toContain('reports DiskFull: 3 GiB are missing. Remove');
 });

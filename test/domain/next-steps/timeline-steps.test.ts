@@ -33,6 +33,7 @@ const HELD = { id, pod: 'sk-3', refusals: [NEEDED], needsRestore: true };
 RESTARTS.push(...[undefined, NEEDED, NO_RESTORE].map((refusalOfAll) => ({ ...HELD, deadlock: { refusalOfAll } })), {
   ...HELD,
   mayStopInPlace: 'AnyTime',
+  liftsSeal: { kind: 'Status' },
 });
 
 /** Each part of a trouble, with its values. */
@@ -40,6 +41,7 @@ const PARTS: Partial<TimelineTrouble>[][] = [
   [
     { reason: 'ReplicaHollow' },
     { reason: 'WaitingForCompute', forbidsFence: true },
+    { reason: 'ReplicaSealed' },
     { reason: 'RecoveryDisabled' },
     { reason: 'StormBrake' },
     { reason: 'StormBrake', areTooManyAway: true },

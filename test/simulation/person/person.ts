@@ -168,7 +168,7 @@ export class Person {
   }
 
   private get isRescueUnderWay(): boolean {
-    return this.world.neon.liveTimelines.some((each) => isUnderWay(rescueOf(this.world, each)));
+    return this.world.neon.timelines.some((each) => isUnderWay(rescueOf(this.world, each)));
   }
 
   private get nowS(): number {

@@ -1,6 +1,8 @@
+import { podMarks } from '../../../api/protection.ts';
 import { shellWord } from '../../../base/text.ts';
 import { SEAL_FILE_NAME } from '../../../base/seal-name.ts';
 import type { Action } from '../../../domain/advice.ts';
+import { formatLifted } from './lifted-seals.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /**
@@ -12,4 +14,19 @@ export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly s
   const files = patterns.map((each) => `*/${each}/${SEAL_FILE_NAME}`).join(' ');
   const script = `cd ${shellWord(sealsAt.dataDirectory)} && for seal in ${files}; do [ -e $seal ] || continue; rm $seal && rmdir \${seal%/*} || exit; done`;
   return { kind: 'Exec', pod: name, container: sealsAt.container, words: ['sh', '-c', script] };
+}
+
+/** The timelines that the pod has reported as sealed, and whose seals nobody has lifted since. */
+export function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {
+  return sealed?.timelines.filter((id) => lifted?.timelineIds.includes(id) !== true) ?? [];
+}
+
+/** The command that lifts the pod's seals of the timelines in `only`, or all its seals, and annotates the pod. */
+export function liftAndAnnotate(pod: SafekeeperPod, only: readonly string[] | undefined): Action | undefined {
+  const { name, sealed, lifted } = pod;
+  const own = sealsLeftIn(pod).filter((id) => only?.includes(id) ?? true);
+  const lift = liftSeals(pod, only === undefined ? ['*'] : own.map(shellWord));
+  if (own.length === 0 || lift === undefined || lifted === undefined) return undefined;
+  const value = formatLifted({ ...lifted, timelineIds: [...lifted.timelineIds, ...own] }, sealed?.timelines ?? []);
+  return { kind: 'Sequence', steps: [lift, { kind: 'AnnotatePod', pod: name, key: podMarks.lifted, value }] };
 }

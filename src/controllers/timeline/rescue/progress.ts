@@ -249,11 +249,12 @@ function describeProblem(
 function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
   const { safekeepers, repairOutlooks } = observed.cluster;
   const restarted = step.kind === 'Restart' ? step.id : undefined;
-  const { obstacles = [], failure } = restarted === undefined ? {} : repairOutlooks.of(restarted);
+  const { obstacles = [], failure, pod } = restarted === undefined ? {} : repairOutlooks.of(restarted);
   const { text, action } = stepOfLateRescue({
     doing,
     lacksMember: step.kind === 'Wait' && step.id !== undefined && !safekeepers.has(step.id),
     obstacle: obstacles[0],
+    pod,
     failure: failure !== undefined && covers(failure, [observed.record.name.key]) ? failure : undefined,
     deadlock: restarted === undefined ? undefined : repairOutlooks.deadlockOf(restarted),
   });
