@@ -424,7 +424,7 @@ test('restore gets time to show progress, and less of it while commits have stop
   expect(ask('todo', waiting(outage(8), [1, 3], '11:59:00'))).toContain('The log of restore');
 });
 
-test("a stalled rescue's own step is recommended, and its last resort is the alternative", () => {
+describe('a stalled rescue', () => {
   const claims: Claims = {
     ...PULLING,
     QuorumIntact: ['False', 'QuorumLost'],
@@ -440,15 +440,27 @@ test("a stalled rescue's own step is recommended, and its last resort is the alt
     absent: [],
     deletes: [],
   };
-  const status = {
+  const stalled = (obstacle: { problem: string; command?: string }) => ({
     ...waitingStatus('Idle'),
     conditions: conditions(claims),
-    rescue: { ...plan, phase: 'Seeding', problem: 'Restart them.', command: 'repair' } as const,
-    alternative: { onlyIf: 'that fails', price: 'commits', text: 'Branch.', command: 'curl' },
-  };
-  expect(viewOf(having(many(1, 'stuck', status))).answers.todo.notes).toMatchObject([
-    { text: expect.stringMatching(/^Do not stop a compute/) },
-    { text: 'Recommended: Restart them.', command: 'repair' },
-    { text: expect.stringMatching(/^Alternative, only if that fails. Its price: commits. For stuck/), command: 'curl' },
-  ]);
+    rescue: { ...plan, phase: 'Seeding' as const, ...obstacle },
+  });
+  const status = stalled({ problem: 'Restart them.', command: 'repair' });
+
+  test('has its own step recommended, and its last resort as the alternative', () => {
+    const alternative = { onlyIf: 'that fails', price: 'commits', text: 'Branch.', command: 'curl' };
+    expect(viewOf(having(many(1, 'stuck', { ...status, alternative }))).answers.todo.notes).toMatchObject([
+      { text: expect.stringMatching(/^Do not stop a compute/) },
+      { text: 'Recommended: Restart them.', command: 'repair' },
+      {
+        text: expect.stringMatching(/^Alternative, only if that fails. Its price: commits. For stuck/),
+        command: 'curl',
+      },
+    ]);
+  });
+
+  test('keeps its command beside a timeline in the same state that only waits', () => {
+    const timelines = [...many(1, 'a-waiting', stalled({ problem: 'It waits.' })), ...many(1, 'stuck', status)];
+    expect(viewOf(having(timelines)).answers.todo.notes.map(({ command }) => command)).toContain('repair');
+  });
 });
