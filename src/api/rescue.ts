@@ -142,6 +142,11 @@ export const rescueSchema = z
     remoteLsn: lsn()
       .describe('End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.')
       .optional(),
+    unusedRemoteLsn: lsn()
+      .describe(
+        "End of WAL in remote storage that is left alone, because it is not proven to continue the pageserver's WAL.",
+      )
+      .optional(),
     walLostBytes: count().describe('Committed WAL that is known to be nowhere, unless a running compute has it.'),
     walReplacedBytes: count()
       .describe(
@@ -202,6 +207,11 @@ export const seedSchema = z
     lsn: lsn().describe('Where it begins.'),
     relayUntilLsn: lsn().describe('Set if it serves the WAL up to here from remote storage.').optional(),
     isProbe: flag().describe('Set if the restore container looks for later WAL in remote storage first.').optional(),
+    lastCommitUs: decimal()
+      .describe(
+        "Time of the pageserver's last commit, in microseconds since 1970. Remote WAL is used only if it has that commit.",
+      )
+      .optional(),
     term: decimal().describe('Term of the compute that has written last.'),
     foreignTerm: foreignTerm(),
     pgVersion: whole(1, 99).describe('Major version of Postgres.'),
@@ -229,6 +239,7 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
     committedLsn: formatLsn(plan.committedLsn),
     pageserverLsn: optionalLsn(plan.pageserverLsn),
     remoteLsn: optionalLsn(plan.remoteLsn),
+    unusedRemoteLsn: optionalLsn(plan.unusedRemoteLsn),
     readsPartialSegments: plan.readsPartialSegments || undefined,
     walLostBytes: toCount(lostBytesOf(plan)),
     hasCompute: plan.hasCompute,
@@ -268,6 +279,7 @@ export function seedEntry(seed: Seed): SeedEntry {
     lsn: formatLsn(seed.lsn),
     relayUntilLsn: optionalLsn(seed.relayUntilLsn),
     isProbe: seed.isProbe === true || undefined,
+    lastCommitUs: seed.lastCommitUs?.toString(),
     term: String(seed.term),
     foreignTerm: seed.foreignTerm?.toString(),
     pgVersion: seed.pgVersion,
@@ -283,6 +295,7 @@ export function seedOf(entry: SeedEntry): Seed {
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     relayUntilLsn: parseLsn(entry.relayUntilLsn ?? ''),
     isProbe: entry.isProbe,
+    lastCommitUs: entry.lastCommitUs === undefined ? undefined : BigInt(entry.lastCommitUs),
     term: parseTerm(entry.term) ?? INITIAL_TERM,
     foreignTerm: parseTerm(entry.foreignTerm ?? ''),
     pgVersion: entry.pgVersion,

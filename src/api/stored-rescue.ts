@@ -137,6 +137,7 @@ function commonFactsOf(entry: RescueEntry): CommonFacts {
     ...boundPartsOf(entry),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     remoteLsn: parseLsn(entry.remoteLsn ?? ''),
+    unusedRemoteLsn: parseLsn(entry.unusedRemoteLsn ?? ''),
     hasCompute: entry.hasCompute,
     replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
     absent: entry.absent.map(toSafekeeperId),

@@ -32,14 +32,36 @@ export const WINDOW_BYTES = 64n * 1024n;
  */
 export const DIGEST_HEX_DIGITS = 12;
 
+/** A commit, by the time that its compute has written into its WAL record. */
+export interface CommitTime {
+  /** Microseconds since 1970. */
+  readonly timeUs: bigint;
+  /** Only of a pageserver: the latest time that it knew just before the commit that it is compared with. */
+  readonly earlierUs?: bigint | undefined;
+}
+
+/** Bytes of WAL that only one history has. A safekeeper gives a fingerprint, and a pageserver the time of its last commit. */
+export type Mark = Fingerprint | CommitTime;
+
 /**
- * Whether a replica has the WAL of the fingerprint `known`. `read` has the replica's own fingerprints. The answer is
- * `Unknown` if none of them covers the same range.
+ * Whether WAL continues a history: `known` is a mark of that history, and `read` are the marks that were read from the WAL at the same
+ * place. Every comparison of bytes ends here, whether the WAL is on a replica, on an old disk or in remote storage, or was sent by a compute.
  */
-export function hasBytes(known: Fingerprint | undefined, read: readonly Fingerprint[] = []): Continuity {
-  const own = known === undefined ? undefined : read.find((each) => isSameWindow(each, known));
-  if (own === undefined) return 'Unknown';
-  return own.digest === known?.digest ? 'Yes' : 'No';
+export function continuityOf<Kind extends Mark>(known: Kind | undefined, read: readonly Kind[] = []): Continuity {
+  if (known === undefined) return 'Unknown';
+  const answers = read.map((each) => compareMarks(known, each));
+  return answers.find((answer) => answer !== 'Unknown') ?? 'Unknown';
+}
+
+function compareMarks(known: Mark, read: Mark): Continuity {
+  if ('digest' in known && 'digest' in read)
+    return isSameWindow(known, read) ? (known.digest === read.digest ? 'Yes' : 'No') : 'Unknown';
+  if ('digest' in known || 'digest' in read) return 'Unknown';
+  // One compute has written both times, so no two clocks are compared.
+  if (read.timeUs === known.timeUs) return 'Yes';
+  // A pageserver may know a later time from a transaction that was written earlier. It then knew that time before this commit too.
+  const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
+  return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
 
 export function isSameWindow(one: WalWindow, other: WalWindow): boolean {
@@ -62,15 +84,4 @@ export interface SharedCommit {
   /** The LSN at which the commit's WAL record begins. */
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
-}
-
-/**
- * Whether the pageserver has a commit, judged by the commit's timestamp in the WAL (`commitUs`). `latestUs` is the
- * latest commit time that the pageserver knows just after that WAL record, and `earlierUs` the latest just before it.
- * In one history the same compute wrote all these times, so no two clocks are compared. If the pageserver knew a later
- * time both before and after the record, an earlier transaction has that time, and the answer is `Unknown`.
- */
-export function judgeCommitTime(commitUs: bigint, latestUs: bigint, earlierUs: bigint | undefined): Continuity {
-  if (commitUs === latestUs) return 'Yes';
-  return commitUs > latestUs || (earlierUs !== undefined && earlierUs !== latestUs) ? 'No' : 'Unknown';
 }

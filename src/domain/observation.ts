@@ -40,6 +40,8 @@ export interface ReplicaStatus extends LogPosition {
   readonly isRead?: boolean;
   /** Set if a rescue has given the replica a temporary membership configuration. `membership` leaves that one out. */
   readonly hasBorrowedGeneration?: true;
+  /** Set if a rescue has lowered the replica's start for a moment. `timelineStartLsn` has the true start. */
+  readonly hasLoweredStart?: true;
   /** The digests of the replica's WAL that the operator has read together with this status. */
   readonly fingerprints?: readonly Fingerprint[];
   /** Whether the pageserver has this replica's last commit. Set only while the timeline's history is in doubt. */

@@ -10,6 +10,7 @@ import { LONG_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from '../safekeeper/wal/wal-pa
 import { partialSegmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 import { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 import type { SegmentFile } from '../transfer/timelines/create-timeline.ts';
+import { hasPageserverCommit } from './remote-commit.ts';
 import { findReplacedLsn } from './replaced-segment.ts';
 
 /** The WAL in remote storage that continues a seed without a gap. */
@@ -61,7 +62,12 @@ export async function findRemoteTail(
     // A damaged upload differs too.
     if ((await verify(objects, seed.lsn, partial.flushLsn)).endLsn > replacedLsn) toLsn = segmentLsn;
   }
-  const stored = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
+  // The pageserver's last commit may be in an earlier segment.
+  const startLsn = ranges.find((range) => range.fromLsn <= fromLsn && fromLsn <= range.toLsn)?.fromLsn ?? fromLsn;
+  const uploaded = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
+  const wholeOnes = new UploadedObjects(storage, id, uploaded, signal);
+  if (toLsn > fromLsn && !(await hasPageserverCommit(wholeOnes, { startLsn, endLsn: toLsn }, seed))) toLsn = fromLsn;
+  const stored = { ...uploaded, toLsn };
   const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
   // Earlier than their end if one of them is damaged, or of another history.
   const lastLsn = minLsn(toLsn, startOf(whole.breaks[0]?.lsn ?? toLsn));
@@ -70,6 +76,7 @@ export async function findRemoteTail(
     const limitLsn = soundEndOf(partial, logs, seed, baseline);
     const objects = new UploadedObjects(storage, id, { ...stored, toLsn: lastLsn, partial }, signal);
     if (limitLsn <= best.endLsn || (await isFromBefore(objects, lastLsn, baseline))) continue;
+    if (lastLsn === fromLsn && !(await hasPageserverCommit(objects, { startLsn, endLsn: limitLsn }, seed))) continue;
     const { endLsn } = await verify(objects, whole.endLsn, limitLsn);
     if (endLsn > best.endLsn && startOf(endLsn) === lastLsn) best = { endLsn, objects };
   }

@@ -135,7 +135,8 @@ export class PageserverClient {
     const bounds = { timeoutMs, bodyBytesMax: TIME_BYTES_MAX };
     const response = await this.http.request({ ...bounds, method: 'GET', url: this.url + path }, signal);
     const written = response.status === 200 ? response.text.replaceAll('"', '') : '';
-    return { lastCommitMs: parseTime(written), lastCommitUs: parseMicroseconds(written), startedMs: startOf(response) };
+    const [lastCommitMs, lastCommitUs] = [parseTime(written), parseMicroseconds(written)];
+    return { status: response.status, lastCommitMs, lastCommitUs, startedMs: startOf(response) };
   }
 
   /** Whether the shard has data of the timeline that is in no file yet. */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Failure } from '../../src/base/failure.ts';
 import { withFingerprints } from '../../src/controllers/timeline/fingerprints.ts';
-import { judgeCommitTime } from '../../src/domain/fingerprint.ts';
+import { continuityOf } from '../../src/domain/fingerprint.ts';
 import { relate } from '../../src/domain/history/history.ts';
 import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
 import { changed, recordOf, written } from '../support/domain/rescues.ts';
@@ -88,5 +88,5 @@ test.each([
   ['a later time from an earlier transaction', 7n, 7n, 'Unknown'],
   ['a later time, and none before', 7n, undefined, 'Unknown'],
 ])('a commit at time 5, where the pageserver has %s', (_what, latestUs, earlierUs, expected) => {
-  expect(judgeCommitTime(5n, latestUs, earlierUs)).toBe(expected);
+  expect(continuityOf({ timeUs: latestUs, earlierUs }, [{ timeUs: 5n }])).toBe(expected);
 });

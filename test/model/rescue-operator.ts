@@ -68,6 +68,8 @@ export function operate(situation: Situation, state: State, hasWaited: boolean):
     for (const { greeted, votes } of Object.values(state.computes))
       for (const kept of [greeted, votes]) delete kept[index];
   if (step.kind === 'SaveState') store(step.rescue);
+  // Remote storage has only the pageserver's history here.
+  else if (step.kind === 'CompareRemoteWal') store(step.ifSame);
   else if (step.kind === 'ForceUpload' && rescue.checkpointTimeout === undefined)
     state.rescue = { ...rescue, checkpointTimeout: '' };
   else if (step.kind === 'ForceUpload') pageserver.isHurried = true;

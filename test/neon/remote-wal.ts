@@ -1,6 +1,8 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseLsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
+import { lsn, parseLsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
+import { findLastCommit } from '../../src/safekeeper/wal/last-commit.ts';
+import { segmentFileName, segmentNumber, segmentStart } from '../../src/safekeeper/wal/wal-segment.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
 import { sleep, until } from './machine.ts';
@@ -13,6 +15,7 @@ import type { Site } from './site.ts';
 
 const A_SEGMENT_OF_WAL =
   "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
+const SMALL_RECORDS = "select count(pg_logical_emit_message(true, 'a', 'b')) from generate_series(1, 5000)";
 const A_LONG_RECORD = "select pg_logical_emit_message(true, 'fill', repeat('x', 36 << 20))";
 
 const BEFORE_SEEDS = new Set(['Planned', 'Uploading', 'Probing', 'Replaying']);
@@ -53,7 +56,73 @@ async function rescueAll(site: Site): Promise<void> {
   await site.neon.startPageserver();
 }
 
+/**
+ * While no operator runs, one history uploads a segment, and is then lost with the pageserver's memory. The pageserver takes a second
+ * history, up to a position at which a record of the first begins. Only the bytes show that the segment is not its own.
+ */
+async function leaveForeignSegment(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  const all = IDS.map((id) => site.safekeeper(id));
+  const flushed = async () => parseLsn(await main.sql('select pg_current_wal_flush_lsn()'))!;
+  main.isWriting = false;
+  await sleep(1);
+  await main.suspend();
+  await neon.upload();
+  await kubernetes.killOperator();
+  await Promise.all(all.map((each) => each.stop()));
+  const snapshots = all.map((each) => each.snapshot());
+  await Promise.all(all.map((each) => each.start()));
+  await main.start();
+  const segment = segmentNumber(await flushed(), SEGMENT_BYTES);
+  await main.sql(SMALL_RECORDS);
+  await main.sql(A_SEGMENT_OF_WAL);
+  const isUploaded = async () => segmentNumber(parseLsn((await main.replica(1)).backup_lsn)!, SEGMENT_BYTES) > segment;
+  await until('the upload', isUploaded);
+  await Promise.all([main.kill(), neon.killPageserver()]);
+  for (const [at, each] of all.entries()) await each.replaceDisk(snapshots[at]);
+  await Promise.all([neon.startPageserver(), ...all.map((each) => each.start())]);
+
+  main.isWriting = true;
+  await main.start();
+  await main.commits();
+  main.isWriting = false;
+  await sleep(1);
+  const foreign = readFileSync(join(REMOTE, neon.tenant, main.timeline, segmentFileName(segment, SEGMENT_BYTES)));
+  const readByte = async (at: bigint) => foreign[Number(at) % SEGMENT_BYTES];
+  const wal = {
+    startLsn: segmentStart(segment, SEGMENT_BYTES),
+    endLsn: lsn(2n ** 40n),
+    segmentBytes: SEGMENT_BYTES,
+    readByte,
+  };
+  let size = 0;
+  await until('a position at which a foreign record begins', async () => {
+    await main.sql(`select pg_logical_emit_message(true, 'pad', repeat('x', ${8 * (size++ % 16)}))`);
+    return (await findLastCommit(wal, await flushed(), 10_000)) !== undefined;
+  });
+  await main.untilIngested();
+  await main.kill();
+  await Promise.all(all.map((each) => each.replaceDisk()));
+  await kubernetes.restartOperator();
+  if (site.mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+  await Promise.all(all.map((each) => each.start()));
+  const plan = await untilPlanned(site, main);
+  await kubernetes.command('rescue', '--yes');
+  const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
+  const isLeftAlone = rescue.unusedRemoteLsn !== undefined && parseLsn(rescue.lsn)! <= parseLsn(plan.pageserverLsn)!;
+  site.check(isLeftAlone, `the result is ${JSON.stringify(rescue)}`);
+}
+
+const FOREIGN_SEGMENT = { isRescue: true, needsOperator: true, play: leaveForeignSegment };
+
 export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
+  'rescue: remote storage has a segment of a history that no operator has seen': FOREIGN_SEGMENT,
+  'rescue: remote storage has a segment of a history that no operator has seen, without restore containers': {
+    ...FOREIGN_SEGMENT,
+    mode: 'Operator',
+  },
+
   'rescue: remote WAL ends within a long record, whose segments then lie beside a newer partial one': {
     isRescue: true,
     needsOperator: true,

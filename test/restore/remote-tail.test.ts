@@ -22,7 +22,12 @@ const START = lsn(TWO - 100_000n);
 /** Segments 1 and 2, and the ends of their records. Record 33 is the one that crosses into the second. */
 const WAL = Buffer.alloc(2 * SEGMENT_BYTES);
 const ENDS: Lsn[] = [];
-const records = Array.from({ length: 60 }, () => ({ kind: 'Data', sizeBytes: 3_000 }) as const);
+const COMMIT_US = 1_900_000_000_000_001n;
+/** Record 3 is the only commit. */
+const records = Array.from(
+  { length: 60 },
+  (_, at) => ({ kind: at === 3 ? 'Commit' : 'Data', sizeBytes: 3_000, timeUs: COMMIT_US }) as const,
+);
 const onRecord = ({ endLsn }: { endLsn: Lsn }) => void ENDS.push(endLsn);
 for (const piece of generateWal({ startLsn: START, segmentSize: SEGMENT_BYTES, pgVersion: 170_000, records, onRecord }))
   WAL.set(piece.bytes, Number(piece.lsn - ONE));
@@ -110,6 +115,18 @@ test('a whole segment of another history does not hide the partial one', async (
   uploadWhole(Buffer.alloc(SEGMENT_BYTES, 7));
   upload(1, 5, 20);
   expect(await taken()).toBe(20);
+});
+
+test("WAL is taken only if it has the pageserver's last commit, also from an earlier segment", async () => {
+  const [same, other] = [{ lastCommitUs: COMMIT_US }, { lastCommitUs: COMMIT_US + 1n }];
+  upload(1, 5, 20);
+  expect([await taken(same), await taken(other)]).toEqual([20, undefined]);
+  upload(2, 5, 50);
+  expect(await taken({ ...same, lsn: end(40) })).toBeUndefined();
+  uploadWhole();
+  expect([await taken(same), await taken(other)]).toEqual([50, undefined]);
+  expect([await taken({ ...same, lsn: end(40) }), await taken({ ...other, lsn: end(40) })]).toEqual([50, undefined]);
+  expect(await taken({ ...same, lsn: end(1) })).toBeUndefined();
 });
 
 /** The first segment of a history that has records of this size behind the seed. */

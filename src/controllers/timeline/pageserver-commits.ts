@@ -1,19 +1,22 @@
 import { startDeadline } from '../../base/deadline.ts';
 import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { judgeCommitTime, type SharedCommit } from '../../domain/fingerprint.ts';
+import { type CommitTime, continuityOf, type SharedCommit } from '../../domain/fingerprint.ts';
 import { hasWal, relate } from '../../domain/history/history.ts';
 import type { Holder } from '../../domain/history/windows.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import { type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
-import { findLastCommit } from '../../safekeeper/wal/last-commit.ts';
+import { byteOfDigest } from '../../safekeeper/http-api/wal-digest.ts';
+import { findLastCommit, type SparseWal } from '../../safekeeper/wal/last-commit.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { hasOpenRescue } from './fingerprints.ts';
-import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
 
 // Checks whether replicas have the pageserver's history, by the time of a commit ("The pageserver's last commit" in
 // docs/internals/histories.md).
+
+type Asking = Pick<ReconcileContext, 'cluster' | 'timeline'>;
 
 /** The most bytes from the end of one WAL record to the end of the next record's `xl_prev`, including a page header. */
 const RECORD_START_BYTES_MAX = 56n;
@@ -94,25 +97,51 @@ async function compare(
   position: Lsn,
   signal: AbortSignal,
 ): Promise<SharedCommit | undefined> {
-  const { cluster, timeline } = context;
-  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
   const { timelineStartLsn: startLsn, flushLsn: endLsn, walSegmentSize: segmentBytes } = status;
-  if (shard === undefined || position <= startLsn) return undefined;
-  const timeAt = async (at: Lsn) =>
-    (await shard.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs)).lastCommitUs;
-  const latestUs = await timeAt(position);
+  const latestUs = position <= startLsn ? undefined : await lastCommitTime(context, position, signal);
   if (latestUs === undefined) return undefined;
   const readByte = byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs);
-  const commit = await findLastCommit({ startLsn, endLsn, segmentBytes, readByte }, position);
+  return await compareLastCommit(context, { startLsn, endLsn, segmentBytes, readByte }, position, latestUs, signal);
+}
+
+/** Compares the last commit that `wal` has before `position` with the pageserver's, which was made at `timeUs`. */
+export async function compareLastCommit(
+  asking: Asking,
+  wal: SparseWal,
+  position: Lsn,
+  timeUs: bigint,
+  signal: AbortSignal,
+): Promise<SharedCommit> {
+  const commit = await findLastCommit(wal, position);
   if (commit === undefined) {
-    // A pageserver's position is always the end of a WAL record. If it is inside a record of this replica, their
-    // histories differ.
+    // A pageserver's position is always the end of a WAL record. If it is inside a record of this WAL, their histories differ.
     const isWithin =
-      endLsn >= position + RECORD_START_BYTES_MAX && (await isWithinRecord(readByte, position, segmentBytes));
+      wal.endLsn >= position + RECORD_START_BYTES_MAX &&
+      (await isWithinRecord(wal.readByte, position, wal.segmentBytes));
     return { continuity: isWithin === true ? 'No' : 'Unknown', lsn: position, askedLsn: position };
   }
-  const earlierUs = commit.timeUs < latestUs ? await timeAt(commit.lsn) : undefined;
-  return { continuity: judgeCommitTime(commit.timeUs, latestUs, earlierUs), lsn: commit.lsn, askedLsn: position };
+  const earlierUs = commit.timeUs < timeUs ? await lastCommitTime(asking, commit.lsn, signal) : undefined;
+  return { continuity: continuityOf<CommitTime>({ timeUs, earlierUs }, [commit]), lsn: commit.lsn, askedLsn: position };
+}
+
+async function lastCommitTime({ cluster, timeline }: Asking, at: Lsn, signal: AbortSignal) {
+  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+  return (await shard?.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs))
+    ?.lastCommitUs;
+}
+
+/** Reads single bytes of a replica's WAL, with one request each. */
+export function byteReaderOf(
+  { cluster, timeline }: Asking,
+  id: SafekeeperId,
+  signal: AbortSignal,
+  timeoutMs: number = limits.probeTimeoutMs,
+) {
+  const client = cluster.safekeepers.get(id)?.client;
+  return async (from: Lsn) => {
+    const digest = await client?.walDigest(timeline, { from, until: lsn(from + 1n) }, timeoutMs, signal);
+    return digest === undefined ? undefined : byteOfDigest(digest);
+  };
 }
 
 function ignoreFailure(error: unknown): undefined {

@@ -4,7 +4,7 @@ import { possibleFork } from '../../domain/replicas/conflict.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
 import { SEGMENT_BYTES } from '../../domain/lsn.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
-import { byteReaderOf } from './rescue/evidence.ts';
+import { byteReaderOf } from './pageserver-commits.ts';
 import type { ReconcileContext } from './steps.ts';
 
 // Detects a pageserver that is stuck because it has another history than the replicas ("The pageserver's history" in

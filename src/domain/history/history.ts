@@ -1,4 +1,4 @@
-import { type Fingerprint, hasBytes, lastUpTo } from '../fingerprint.ts';
+import { type Fingerprint, continuityOf, lastUpTo } from '../fingerprint.ts';
 import { compareLogEnds } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
@@ -115,7 +115,7 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
  * log that was made from remote storage lacks its earlier terms.
  */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
-  const differing = own.fingerprints?.find((each) => hasBytes(each, other.fingerprints) === 'No');
+  const differing = own.fingerprints?.find((each) => continuityOf(each, other.fingerprints) === 'No');
   const twins =
     differing === undefined ? undefined : forkFrom({ ...historyOf(own, Infinity), fingerprint: differing }, other);
   if (twins?.fingerprint !== undefined) return twins;
@@ -210,7 +210,9 @@ function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory
  */
 function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, sharedLsn: Lsn): TermLsn | undefined {
   if (fingerprint === undefined || fingerprint.lsn > sharedLsn) return undefined;
-  return hasBytes(fingerprint, fingerprints) === 'No' ? terms.findLast(({ lsn }) => lsn < fingerprint.lsn) : undefined;
+  return continuityOf(fingerprint, fingerprints) === 'No'
+    ? terms.findLast(({ lsn }) => lsn < fingerprint.lsn)
+    : undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { type Fingerprint, hasBytes, isSameWindow, type WalWindow, WINDOW_BYTES } from '../fingerprint.ts';
+import { type Fingerprint, continuityOf, isSameWindow, type WalWindow, WINDOW_BYTES } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
@@ -74,8 +74,8 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
     const peers = all.filter((each) => writerOf(each.status, own.lsn) === writer);
     const isRecorded = writerAt(baseline?.terms ?? [], lsn(own.lsn - 1n))?.term === writer;
     return (
-      (isRecorded && hasBytes(baseline?.fingerprint, [own]) === 'No') ||
-      peers.some((each) => hasBytes(own, each.status.fingerprints) === 'No')
+      (isRecorded && continuityOf(baseline?.fingerprint, [own]) === 'No') ||
+      peers.some((each) => continuityOf(own, each.status.fingerprints) === 'No')
     );
   });
 }
@@ -93,7 +93,7 @@ export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, 
   return (
     others.length >= 2 &&
     others.every(({ digest }) => digest === first?.digest && digest !== own.digest) &&
-    hasBytes(known.baseline?.fingerprint, others) !== 'No' &&
+    continuityOf(known.baseline?.fingerprint, others) !== 'No' &&
     wasReadInTerm(known, holder, own.lsn)
   );
 }

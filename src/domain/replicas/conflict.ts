@@ -1,4 +1,4 @@
-import { hasBytes, lastUpTo } from '../fingerprint.ts';
+import { continuityOf, lastUpTo } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
@@ -247,7 +247,7 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
     const own = logs
       .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
       // If one term wrote both histories, the baseline's fingerprint tells them apart: it matches the second one.
-      .filter((each) => !areTwins || hasBytes(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
+      .filter((each) => !areTwins || continuityOf(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };
   });

@@ -19,6 +19,20 @@ export interface PageserverPosition extends Ingested {
   readonly startedMs?: number | undefined;
 }
 
+/**
+ * The time of the pageserver's last commit, in microseconds since 1970. `None`: the pageserver is at the start of the timeline's WAL or
+ * has no commit, so any history that begins at its position continues it. `Unknown`: it cannot tell.
+ */
+export type PageserverCommit = bigint | 'None' | 'Unknown';
+
+/** The pageserver's position, and the time of its last commit by the compute's clock. */
+export interface LastCommit {
+  readonly lsn: Lsn;
+  readonly atMs: number;
+  /** Wall time at which the pageserver started; NaN if it does not say. */
+  readonly pageserverStartedMs: number;
+}
+
 export type PageserverAnswer =
   | ({ readonly kind: 'Position' } & PageserverPosition)
   | { readonly kind: 'NotConfigured' }

@@ -3,28 +3,13 @@ import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-// Decides whether the WAL in remote storage may belong to another history than the pageserver's ("A rescue" in
-// docs/internals/rescue.md). Neither whole segments nor a pageserver name a term, so this rests on the baseline.
+// Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in
+// docs/internals/rescue.md). Such WAL can continue the pageserver's, so comparing their bytes does not rule it out.
 
-/** The pageserver's position, and the time of its last commit by the compute's clock. */
-export interface LastCommit {
-  readonly lsn: Lsn;
-  readonly atMs: number;
-  /** Wall time at which the pageserver started; NaN if it does not say. */
-  readonly pageserverStartedMs: number;
-}
-
-/** How far a compute's clock may be ahead of the operator's. */
-const CLOCK_LEAD_MS_MAX = 30_000;
-
-/** Whether remote storage and the pageserver may have different histories. */
-export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommit | undefined): boolean {
-  if (baseline === undefined) return false;
-  const { replacedBytes = 0n, replacedEndLsn, commitLsn, readAtMs } = baseline;
-  if (replacedBytes > 0n || replacedEndLsn !== undefined) return true;
-  // Every commit within the baseline was made before the baseline was read. A later commit at such an LSN is from
-  // another history.
-  return last !== undefined && readAtMs > 0 && last.lsn <= commitLsn && last.atMs > readAtMs + CLOCK_LEAD_MS_MAX;
+/** Whether remote storage may still have segments of a history that the timeline has left. */
+export function mayStorageDiffer(baseline: Baseline | undefined): boolean {
+  const { replacedBytes = 0n, replacedEndLsn } = baseline ?? {};
+  return replacedBytes > 0n || replacedEndLsn !== undefined;
 }
 
 /**

@@ -17,7 +17,8 @@ import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { type Evidence, earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
 import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
-import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
+import type { LastCommit, PageserverCommit } from './pageserver.ts';
+import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed } from './seed.ts';
 
 // Plans a rescue: what is left of a timeline whose quorum is lost, and at which LSN it would go on ("A rescue" in
@@ -37,6 +38,10 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
    * if no safekeeper could check.
    */
   readonly remoteLsn: Lsn | undefined;
+  /** Where whole segments end that are left alone, because they are not proven to continue the pageserver's WAL. */
+  readonly unusedRemoteLsn?: Lsn | undefined;
+  /** Read only while `restore` is to look for remote WAL. Undefined if the pageserver has not responded. */
+  readonly pageserverCommit?: PageserverCommit | undefined;
   /**
    * Whether the WAL record at the pageserver's position is incomplete: by the length in its header, it ends after the
    * relay's WAL.
@@ -117,6 +122,8 @@ export interface RescuePlan {
   readonly pageserverLsn: Lsn | undefined;
   /** See {@link RescueInput.remoteLsn}. */
   readonly remoteLsn: Lsn | undefined;
+  /** See {@link RescueInput.unusedRemoteLsn}. */
+  readonly unusedRemoteLsn?: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are created. */
   readonly readsPartialSegments: boolean;
   /** Whether a compute has shown its term to a replica since the loss. A compute cannot do that on a sealed replica. */
@@ -188,6 +195,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     lostBranches: lostBranchesOf(input, lsn, earlier),
     pageserverLsn: position?.highestLsn,
     remoteLsn,
+    unusedRemoteLsn: input.unusedRemoteLsn,
     readsPartialSegments: survivor === undefined && readerOf(input) !== undefined,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm,
@@ -205,9 +213,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
 }
 
 function withoutMixedStorage(input: RescueInput): RescueInput {
-  return mayStorageDiffer(input.baseline, input.lastCommit)
-    ? { ...input, remoteLsn: INVALID_LSN, readers: undefined }
-    : input;
+  return mayStorageDiffer(input.baseline) ? { ...input, remoteLsn: INVALID_LSN, readers: undefined } : input;
 }
 
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;

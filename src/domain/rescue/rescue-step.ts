@@ -22,6 +22,7 @@ const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', '
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const step =
     resetGeneration(input, rescue) ??
+    resetStart(input) ??
     interrupt(input, rescue) ??
     unlessInVain(input, rescue, stepOfPhase(input, rescue));
   return (
@@ -99,6 +100,13 @@ function resetGeneration({ observation }: RescueInput, rescue: Rescue): RescueSt
   const { term = INITIAL_TERM } = (rescue.way === 'Pageserver' ? rescue : rescue.detour) ?? {};
   const writer = isRelay(borrowed.status) ? INITIAL_TERM : term;
   return { kind: 'ResetGeneration', id: borrowed.id, lsn: borrowed.status.timelineStartLsn, writer, vote: writer };
+}
+
+function resetStart({ observation }: RescueInput): RescueStep | undefined {
+  const lowered = answersOf(observation).find(({ status }) => status.hasLoweredStart === true);
+  return lowered === undefined
+    ? undefined
+    : { kind: 'ResetStart', id: lowered.id, lsn: lowered.status.timelineStartLsn };
 }
 
 /** The step that ends the rescue or makes it wait, whatever its phase; undefined if there is none. */

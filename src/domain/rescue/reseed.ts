@@ -65,17 +65,7 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (!isSaved(scene)) return forceUpload(scene);
   if (isRemoteWalForeign(scene)) return skipRemoteWal(rescue);
-  const { remoteLsn = INVALID_LSN } = rescue;
-  // If a replica has a file for the pageserver's segment, the plan could not read that segment in remote storage. Only
-  // a probe then shows whether the remote WAL continues the pageserver's.
-  const isHidden = scene.replicas.some(
-    ({ status }) => hasWal(status) && status.flushLsn >= lsn - (lsn % BigInt(SEGMENT_BYTES)),
-  );
-  const hasRemoteWal = !rescue.readsPartialSegments && remoteLsn > lsn && !isHidden;
-  return (
-    awaitRefill(scene) ??
-    enter(input, rescue, hasRemoteWal ? { phase: 'Replaying', lsn, remoteLsn } : { phase: 'Probing', lsn })
-  );
+  return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Probing', lsn });
 });
 
 /**
@@ -100,9 +90,16 @@ export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first)
   const planting = probeByRestore(scene, first) ?? plant(scene, first);
   if (planting !== undefined) return planting;
   if (remoteLsn === undefined) return { kind: 'Wait', on: 'Probe', id: first.id };
-  return remoteLsn > seed.lsn
-    ? enter(input, rescue, { phase: 'Replaying', remoteLsn })
-    : enter(input, rescue, { phase: 'Seeding', remoteLsn, isReplayed: true });
+  const seeding = { phase: 'Seeding', isReplayed: true } as const;
+  if (remoteLsn <= seed.lsn) return enter(input, rescue, { ...seeding, remoteLsn });
+  return {
+    kind: 'CompareRemoteWal',
+    id: first.id,
+    lsn: seed.lsn,
+    remoteLsn,
+    ifSame: enter(input, rescue, { phase: 'Replaying', remoteLsn, unusedRemoteLsn: undefined }).rescue,
+    otherwise: enter(input, rescue, { ...seeding, remoteLsn: INVALID_LSN, unusedRemoteLsn: remoteLsn }).rescue,
+  };
 });
 
 /** The pageserver reads remote WAL through a relay. The relay stays until that WAL is uploaded, because a crash would lose it again. */
@@ -359,16 +356,18 @@ function probeByRestore(
   { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
   { id, status }: Present,
 ): RescueStep | undefined {
-  const { decision, readers } = input;
+  const { decision, readers, pageserverCommit } = input;
   if (!rescue.readsPartialSegments) return undefined;
   if (status !== undefined && isRelayFrom(status, seed))
-    return enter(input, rescue, { phase: 'Replaying', remoteLsn: status.flushLsn });
+    return enter(input, rescue, { phase: 'Replaying', remoteLsn: status.flushLsn, unusedRemoteLsn: undefined });
   const reader = readers?.get(id);
   const hasSeed = status !== undefined && isSeed(status, seed);
   if (hasSeed && reader?.hasAccess === true) return undefined;
-  if (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id)
+  if (pageserverCommit === 'Unknown' || (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id))
     return save({ ...rescue, readsPartialSegments: false });
-  if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true } };
+  if (pageserverCommit === undefined) return { kind: 'Wait', on: 'Pageserver' };
+  const lastCommitUs = pageserverCommit === 'None' ? undefined : pageserverCommit;
+  if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true, lastCommitUs } };
   return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };
 }
 
@@ -395,7 +394,7 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
  * storage.
  */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
-  if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline, input.lastCommit)) return true;
+  if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline)) return true;
   return hasFilledSegment(replicas, rescue.foreignTerm, position.lowestLsn);
 }
 

@@ -1,4 +1,4 @@
-import { formatLsn, type Lsn, SEGMENT_BYTES } from '../lsn.ts';
+import { formatLsn, type Lsn, lsn as toLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { generation, type Membership, NO_MEMBERSHIP } from '../membership.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
@@ -16,6 +16,8 @@ export interface Seed {
    * If set, `restore` lists remote storage first, and creates a relay instead of the seed if it finds later WAL there.
    */
   readonly isProbe?: boolean | undefined;
+  /** Of a probe: remote WAL is used only if its last commit before `lsn` has this time, which is that of the pageserver's last commit. */
+  readonly lastCommitUs?: bigint | undefined;
   /** The term of the compute that wrote last, as far as that is known. The seed names it as its writer, and has no higher term. */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -113,11 +115,21 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
+ * The start that a seed has for a moment, while it reads remote WAL from before its true start. A safekeeper hashes nothing before
+ * the start of its timeline. No real timeline begins at this LSN, so it also shows that the true start has to be put back.
+ */
+export const LOWERED_START_LSN = toLsn(1n);
+
+/**
  * A safekeeper's response without the effects of the rescue itself. The tombstone of an exclusion becomes "not found",
- * and a borrowed configuration is removed.
+ * and a borrowed configuration and a lowered start are undone.
  */
 export function withoutTrace(answer: Answer): Answer {
   if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
+  if (answer.kind === 'Status' && answer.status.timelineStartLsn === LOWERED_START_LSN) {
+    const timelineStartLsn = answer.status.termHistory?.[0]?.lsn ?? answer.status.flushLsn;
+    return { kind: 'Status', status: { ...answer.status, timelineStartLsn, hasLoweredStart: true } };
+  }
   if (answer.kind !== 'Status' || !isBorrowed(answer.status.membership)) return answer;
   return { kind: 'Status', status: { ...answer.status, membership: NO_MEMBERSHIP, hasBorrowedGeneration: true } };
 }

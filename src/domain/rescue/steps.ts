@@ -40,6 +40,20 @@ export type RescueStep =
       readonly lsn: Lsn;
       readonly pgVersion: number;
     }
+  /**
+   * Has the seed on this member read the last commit before `lsn` from remote storage, and compares it with the pageserver's. The
+   * rescue goes on as `ifSame` only if the two are proven to be the same, and as `otherwise` if they differ or cannot be compared.
+   */
+  | {
+      readonly kind: 'CompareRemoteWal';
+      readonly id: SafekeeperId;
+      readonly lsn: Lsn;
+      readonly remoteLsn: Lsn;
+      readonly ifSame: Rescue;
+      readonly otherwise: Rescue;
+    }
+  /** Puts back the start of a seed, after an operator has died during `CompareRemoteWal`. */
+  | { readonly kind: 'ResetStart'; readonly id: SafekeeperId; readonly lsn: Lsn }
   /** Lets `planRecovery` copy the survivor. */
   | { readonly kind: 'Copy' }
   /** Restarts the pod. Its `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */

@@ -1,5 +1,5 @@
 import { realTermsOf } from '../replicas/conflict.ts';
-import { hasBytes } from '../fingerprint.ts';
+import { continuityOf } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
@@ -119,7 +119,7 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
  */
 function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const sent = elected.flatMap(({ status }) => status?.fingerprints ?? []);
-  const continuity = hasBytes(awaitedCommits(rescue), sent);
+  const continuity = continuityOf(awaitedCommits(rescue), sent);
   if (continuity !== 'Unknown') return continuity === 'Yes';
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
   return rescue.compute === 'Fenced' || (rescue.compute === 'Found' && mayHaveBorrowed);

@@ -35,7 +35,7 @@ const SURVIVOR_MOVES: Moves<SurvivorPhase['phase']> = {
 };
 
 const PAGESERVER_MOVES: Moves<PageserverPhase['phase']> = {
-  Uploading: ['Feeding', 'Probing', 'Replaying', 'Finalizing'],
+  Uploading: ['Feeding', 'Probing', 'Finalizing'],
   Feeding: ['Uploading', 'Feeding', 'Finalizing'],
   Probing: ['Uploading', 'Feeding', 'Replaying', 'Seeding', 'Resuming'],
   Replaying: ['Uploading', 'Feeding', 'Finalizing', 'Seeding', 'Resuming'],
@@ -67,7 +67,7 @@ export function beginRescue({ wallTimeMs, baseline }: Clock & Pick<RescueInput, 
 }
 
 /** Stores what the rescue has learned within its phase. */
-export function save(rescue: Rescue): RescueStep {
+export function save(rescue: Rescue): Extract<RescueStep, { kind: 'SaveState' }> {
   return { kind: 'SaveState', rescue };
 }
 
@@ -76,7 +76,7 @@ export function enter(
   { wallTimeMs }: Clock,
   rescue: PageserverRescue,
   next: PageserverPhase & Partial<PageserverFacts>,
-): RescueStep {
+) {
   assertMove(PAGESERVER_MOVES, rescue.phase, next.phase);
   return save({ ...factsOf(rescue), ...next, sinceMs: wallTimeMs });
 }

@@ -210,6 +210,11 @@ export class SafekeeperClient {
     await this.patch(timeline, { commit_lsn: formatLsn(lsn) }, signal);
   }
 
+  /** Changes only `timeline_start_lsn`, before which a safekeeper hashes no WAL. */
+  async setStart(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
+    await this.patch(timeline, { timeline_start_lsn: formatLsn(lsn) }, signal);
+  }
+
   /** Sets `peer_horizon_lsn`, which the next message of a compute raises again. Throws unless the response confirms it. */
   async setPeerHorizon(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
     const body = await this.patch(timeline, { peer_horizon_lsn: formatLsn(lsn) }, signal);

@@ -45,12 +45,16 @@ const POSTGRES_EPOCH_US = 946_684_800_000_000n;
 class Unreadable extends Error {}
 
 /** Undefined when none is near, when `position` is not the end of a record, or when the WAL cannot be read. */
-export async function findLastCommit(wal: SparseWal, position: Lsn): Promise<Commit | undefined> {
+export async function findLastCommit(
+  wal: SparseWal,
+  position: Lsn,
+  recordsMax = RECORDS_MAX,
+): Promise<Commit | undefined> {
   const stream = new RecordStream(wal);
   try {
     const end = align(stream.offsetOf(position));
     let start = (await stream.previousOf(end)) ?? (await findRecordEndingAt(stream, end));
-    for (let count = 0; start !== undefined && count < RECORDS_MAX; count++) {
+    for (let count = 0; start !== undefined && count < recordsMax; count++) {
       const time = await commitTimeOf(stream, start);
       if (time !== undefined) return { lsn: stream.lsnOf(start), timeUs: BigInt.asIntN(64, time) + POSTGRES_EPOCH_US };
       start = await stream.previousOf(start);

@@ -52,7 +52,11 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
     lostBranches.length === 0
       ? ''
       : `; cuts off ${countOf(lostBranches.length, 'branch', 'branches')}: ${lostBranches.slice(0, 3).join(', ')}`;
-  return `at ${lsn}${kept}${lost}${branches}`;
+  const unused =
+    entry.unusedRemoteLsn === undefined
+      ? ''
+      : `; leaves out the remote WAL up to ${entry.unusedRemoteLsn}, which is not proven to continue the pageserver's`;
+  return `at ${lsn}${kept}${lost}${unused}${branches}`;
 }
 
 /** A plan of an earlier release has only the time of the last read. That is not the lost commits' if another history has replaced them. */
@@ -97,6 +101,7 @@ function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPar
     survivor === undefined
       ? `${from}, plus any later WAL from ${remote} or a running compute`
       : `from safekeeper ${survivor}, which is copied to the others`,
+    survivor === undefined && "remote WAL is used only if it is proven to continue the pageserver's",
     waitsFor !== undefined && 'only if its ancestor gets the branch point back; otherwise it is retired',
     lacksPreviousRecord === true &&
       'if there is no later WAL, the rescue writes an empty WAL record, which Postgres needs to start; an old compute that reconnects after that cannot continue',

@@ -3,8 +3,9 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { parseDecision } from '../../../src/domain/rescue/decision.ts';
 import { planRescue, type RescueInput, restartsOf } from '../../../src/domain/rescue/rescue-plan.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
+import { LOWERED_START_LSN, withoutTrace } from '../../../src/domain/rescue/seed.ts';
 import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
-import { LOST, NOW_MS, WALL_MS } from '../../support/domain/observations.ts';
+import { changed, LOST, NOW_MS, WALL_MS } from '../../support/domain/observations.ts';
 import { ALL_LOST, type Answers, situation, written } from '../../support/domain/rescues.ts';
 
 const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
@@ -20,7 +21,13 @@ function stepAt(answers: Answers, stored: object = {}, changes: Partial<RescueIn
   const first = { ...situation(ALL_LOST).input, readers: readersWith(true) };
   const begun = beginRescue(first, planRescue(first));
   const rescue = { ...begun, id: 'abc', phase: 'Probing', sinceMs: WALL_MS - 120_000, ...stored } as const;
-  const input = { ...situation(answers).input, readers: first.readers, nowMs: NOW_MS + 60_000, ...changes };
+  const input = {
+    ...situation(answers).input,
+    readers: first.readers,
+    pageserverCommit: 7n,
+    nowMs: NOW_MS + 60_000,
+    ...changes,
+  };
   return nextRescueStep(input, rescue);
 }
 
@@ -39,6 +46,24 @@ test('a member that can look is restarted for it, once no compute could be elect
     id: 2n,
     seed: { lsn: 1_000n, isProbe: true },
   });
+});
+
+test("restore is told the pageserver's last commit, and looks for nothing if that cannot be known", () => {
+  const stepWith = (pageserverCommit) => stepAt(sealedBut(SEALED), {}, { pageserverCommit });
+  expect(stepWith(7n)).toMatchObject({ kind: 'Restart', seed: { lastCommitUs: 7n } });
+  expect(stepWith('None')).toMatchObject({ kind: 'Restart', seed: { isProbe: true, lastCommitUs: undefined } });
+  expect(stepWith('Unknown')).toMatchObject({ rescue: { readsPartialSegments: false } });
+  expect(stepWith(undefined)).toEqual({ kind: 'Wait', on: 'Pageserver' });
+});
+
+test('whole segments are replayed only after a comparison, and a start that it has left lowered is put back', () => {
+  expect(stepAt(sealedBut(SEED), {}, { remoteLsn: 9_000n })).toMatchObject({
+    kind: 'CompareRemoteWal',
+    ifSame: { phase: 'Replaying', remoteLsn: 9_000n },
+    otherwise: { phase: 'Seeding', remoteLsn: 0n, unusedRemoteLsn: 9_000n },
+  });
+  const lowered = withoutTrace(changed(SEED, { timelineStartLsn: LOWERED_START_LSN }));
+  expect(stepAt(sealedBut(lowered))).toEqual({ kind: 'ResetStart', id: 2n, lsn: 1_000n });
 });
 
 test('whole segments that the plan has seen do not take the place of the probe', () => {

@@ -97,6 +97,7 @@ export class SafekeeperApi {
       case 'membership':
         return this.switchMembership(replica, parseMembership(JSON.parse(body)));
       case 'digest':
+        if (isBeforeStart(replica, query)) return refusal(500, 'requested LSN is before the start of the timeline');
         return canRead(timeline, replica, query) && !(request.isFingerprint && neon.options.hidesBytes)
           ? json({ sha256: digestOf(this.neon, timeline, replica, request) })
           : refusal(500, 'WAL segment is not found');
@@ -124,10 +125,11 @@ export class SafekeeperApi {
 
   private patch(
     replica: Replica,
-    { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit },
+    { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit, timeline_start_lsn: start },
   ): Response {
     delete replica.savedHorizon;
     if (commit) replica.commit = parsePosition(commit);
+    if (start) replica.patchedStart = parsePosition(start) === replica.start ? undefined : start;
     if (horizon) replica.horizon = parsePosition(horizon);
     replica.saved = undefined;
     if (mconf) replica.membership = parseMembership(mconf);
@@ -230,6 +232,11 @@ export class SafekeeperApi {
     recipient.install(timeline, replica);
     return json({ safekeeper_host: host });
   }
+}
+
+function isBeforeStart(replica: Replica, query: string): boolean {
+  const from = new URLSearchParams(query).get('from_lsn')!;
+  return parsePosition(from) < parsePosition(positionsOf(replica).timeline_start_lsn);
 }
 
 /** A file of the replica hides the segment in remote storage. */

@@ -17,6 +17,8 @@ export interface Replica {
   membership: Membership;
   /** Where its timeline begins, if a compute has created that again. */
   start?: number;
+  /** A `timeline_start_lsn` that somebody has written into its control file. */
+  patchedStart?: string | undefined;
   /** Wall time at which a compute has created it. */
   createdAtMs?: number;
   /** When it lost WAL files, which its safekeeper does not notice. */

@@ -46,14 +46,16 @@ export function digestOfByte(neon: Neon, timeline: Timeline, replica: Replica, a
   const inLink = address - bytesAt(position) - 8;
   if (inLink >= 0 && inLink < 8) {
     const link = Buffer.from(timeline.rowBytes);
-    const source = isOwn || log.end <= position ? replica : { ...replica, log, start: log.history[0]?.start };
-    // At the pageserver's position, another history has the middle of a record.
-    if (position !== pageserver.of(timeline).memory || !pageserver.contradicts(timeline, source))
+    // At the pageserver's position, a replica with another history has the middle of a record. In remote storage the records of all
+    // histories have the same boundaries, so that only their bytes tell them apart.
+    const isRemote = !isOwn && log.end > position;
+    if (position !== pageserver.of(timeline).memory || isRemote || !pageserver.contradicts(timeline, replica))
       link.writeBigUInt64LE(BigInt(commitAddresses(position)[0]!));
     return sha256(link.subarray(inLink, inLink + 1));
   }
   const inCommit = commitAddresses(position).indexOf(address);
-  if (inCommit < 0 || !isOwn) return undefined;
+  const author = position > (log.history[0]?.start ?? 0) && position <= log.end ? authorAt(log, position) : undefined;
+  if (inCommit < 0 || (!isOwn && author === undefined)) return undefined;
   const commit = Buffer.alloc(COMMIT_BYTES);
   commit.writeUInt32LE(34);
   commit.writeBigUInt64LE(BigInt(bytesAt(position - 1)), 8);

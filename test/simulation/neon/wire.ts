@@ -101,13 +101,13 @@ export function dumpJson(timeline: Timeline, safekeeper: Host, replica: Replica)
   };
 }
 
-export function positionsOf({ log, commit, horizon, damage, start = 0 }: Replica) {
+export function positionsOf({ log, commit, horizon, damage, start = 0, patchedStart }: Replica) {
   const at = (bytes: number) => lsn(log.history.length === 0 ? 0 : bytes);
   // Full segments are uploaded, up to the first that is missing.
   const uploadable = bytesAt(Math.min(commit, damage?.position ?? Infinity));
   return {
     flush_lsn: at(bytesAt(log.end)),
-    timeline_start_lsn: at(bytesAt(start)),
+    timeline_start_lsn: patchedStart ?? at(bytesAt(start)),
     local_start_lsn: at(bytesAt(start)),
     commit_lsn: at(bytesAt(commit)),
     backup_lsn: at(Math.max(bytesAt(start), uploadable - (uploadable % SEGMENT_BYTES))),

@@ -21,7 +21,11 @@ import {
 import { randomInteger } from '../seeded-random.ts';
 
 /** `Switch` ends the segment. Any other record has `sizeBytes`, at least 24, header included. */
-export type RecordSpec = { readonly kind: 'Data'; readonly sizeBytes: number } | { readonly kind: 'Switch' };
+export type RecordSpec =
+  | { readonly kind: 'Data'; readonly sizeBytes: number }
+  /** `timeUs` counts from 1970. */
+  | { readonly kind: 'Commit'; readonly sizeBytes: number; readonly timeUs: bigint }
+  | { readonly kind: 'Switch' };
 
 /** Positions of a written record. */
 export interface WrittenRecord {
@@ -54,6 +58,8 @@ export interface WalPiece {
 
 const PIECE_BYTES = 1024 * 1024;
 const HEAP_RESOURCE_MANAGER = 10;
+const TRANSACTION_RESOURCE_MANAGER = 1;
+const POSTGRES_EPOCH_US = 946_684_800_000_000n;
 /** System id in long page headers. */
 export const SYSTEM_ID = 7_711_123_713_686_317_059n;
 
@@ -179,6 +185,11 @@ function buildRecord(spec: RecordSpec, xid: number, previousLsn: bigint): Buffer
   record.writeUInt8(spec.kind === 'Switch' ? XLOG_SWITCH_INFO : 0, RECORD_INFO_OFFSET);
   record.writeUInt8(spec.kind === 'Switch' ? XLOG_RESOURCE_MANAGER : HEAP_RESOURCE_MANAGER, RECORD_MANAGER_OFFSET);
   record.writeUInt16LE(0, RECORD_MANAGER_OFFSET + 1);
+  if (spec.kind === 'Commit') {
+    record.writeUInt8(TRANSACTION_RESOURCE_MANAGER, RECORD_MANAGER_OFFSET);
+    record.set([255, 8], RECORD_HEADER_BYTES);
+    record.writeBigInt64LE(spec.timeUs - POSTGRES_EPOCH_US, RECORD_HEADER_BYTES + 2);
+  }
   const body = crc32c(record.subarray(RECORD_HEADER_BYTES));
   record.writeUInt32LE(crc32c(record.subarray(0, RECORD_CHECKSUM_OFFSET), body), RECORD_CHECKSUM_OFFSET);
   return record;

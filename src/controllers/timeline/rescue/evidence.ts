@@ -6,17 +6,18 @@ import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/mem
 import { answersOf, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/history/history.ts';
-import type { Ingested } from '../../../domain/history/ingested.ts';
 import type { Holder } from '../../../domain/history/windows.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
-import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
-import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
+import type { RescueInput } from '../../../domain/rescue/rescue-plan.ts';
+import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
 import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
 import { readProcess } from '../../access/connection/safekeeper-handle.ts';
+import { byteReaderOf } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
+import { compareRemoteWal } from './remote-commit.ts';
 
 // What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
 
@@ -87,11 +88,12 @@ export async function findLastingTombstones(
  * segment in remote storage.
  */
 export async function findRemoteWal(
-  { observation, cluster, timeline, record }: Observed,
+  observed: Observed,
   pageserver: PageserverAnswer,
   signal: AbortSignal,
-): Promise<Lsn | undefined> {
+): Promise<Pick<RescueInput, 'remoteLsn' | 'unusedRemoteLsn'> | undefined> {
   if (pageserver.kind !== 'Position') return undefined;
+  const { observation, cluster, timeline, record } = observed;
   const { baseline } = record.positions;
   // Ignore replicas of another history: where they end says nothing about the baseline's history.
   const replicas = answersOf(observation).filter(
@@ -121,17 +123,16 @@ export async function findRemoteWal(
   const isShadowed = hasFile(reader.status);
   let last = end / size + (isShadowed ? 1n : 0n);
   try {
-    if (!(await exists(last))) return isShadowed ? announcedEnd(replicas, end, size) : INVALID_LSN;
-    if (!isShadowed && (await missesPageserver({ cluster, timeline }, reader, end, pageserver, signal)))
-      return INVALID_LSN;
+    if (!(await exists(last))) return { remoteLsn: isShadowed ? announcedEnd(replicas, end, size) : INVALID_LSN };
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
     for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
+    const remoteLsn = lsn((last + 1n) * size);
+    const isNext = !isShadowed && end === pageserver.lowestLsn;
+    const found = isNext ? await withoutUnproven(observed, reader, end, remoteLsn, signal) : { remoteLsn };
     // Discard the result if the replica has grown. A compute may have filled it meanwhile, and the safekeeper has then
     // read its own files.
     const now = await client.timelineStatus(timeline, signal);
-    return now.kind === 'Status' && now.status.flushLsn === reader.status.flushLsn
-      ? lsn((last + 1n) * size)
-      : undefined;
+    return now.kind === 'Status' && now.status.flushLsn === reader.status.flushLsn ? found : undefined;
   } catch {
     signal.throwIfAborted();
     return undefined;
@@ -148,18 +149,21 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Whether the segments in remote storage are from another history, because no WAL record begins in them at the
- * pageserver's position.
+ * Keeps a plan from counting on remote WAL that the rescue will leave alone. Only a replica that begins before the pageserver's
+ * position can read the commit to compare. Otherwise the WAL is compared once the rescue is under way.
  */
-async function missesPageserver(
-  observed: Pick<Observed, 'cluster' | 'timeline'>,
+async function withoutUnproven(
+  observed: Observed,
   { id, status }: Holder,
-  end: Lsn,
-  { lowestLsn }: Ingested,
+  position: Lsn,
+  endLsn: Lsn,
   signal: AbortSignal,
-): Promise<boolean> {
-  const readByte = byteReaderOf(observed, id, signal, limits.fingerprintTimeoutMs);
-  return end === lowestLsn && (await isWithinRecord(readByte, end, status.walSegmentSize)) === true;
+) {
+  if (isUnderWay(observed.rescue) || status.timelineStartLsn >= position) return { remoteLsn: endLsn };
+  const wal = { id, startLsn: status.timelineStartLsn, endLsn, segmentBytes: status.walSegmentSize };
+  return (await compareRemoteWal(observed, wal, position, signal)) === 'Yes'
+    ? { remoteLsn: endLsn }
+    : { remoteLsn: INVALID_LSN, unusedRemoteLsn: endLsn };
 }
 
 /**
@@ -192,20 +196,6 @@ export async function findCutRecord(
     signal.throwIfAborted();
     return false;
   }
-}
-
-/** Reads single bytes of a replica's WAL, with one request each. */
-export function byteReaderOf(
-  { cluster, timeline }: Pick<Observed, 'cluster' | 'timeline'>,
-  id: SafekeeperId,
-  signal: AbortSignal,
-  timeoutMs: number = limits.probeTimeoutMs,
-) {
-  const client = cluster.safekeepers.get(id)?.client;
-  return async (from: Lsn) => {
-    const digest = await client?.walDigest(timeline, { from, until: lsn(from + 1n) }, timeoutMs, signal);
-    return digest === undefined ? undefined : byteOfDigest(digest);
-  };
 }
 
 /**

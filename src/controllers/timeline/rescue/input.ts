@@ -15,6 +15,7 @@ import { annotationOf } from '../decisions.ts';
 import type { Decision, Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
 import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
+import { findPageserverCommit } from './remote-commit.ts';
 import { findSnapshots } from './snapshots.ts';
 
 // Gathers what the rules of domain/rescue ask for.
@@ -47,15 +48,19 @@ export async function gatherInput(
       : [];
   const mayPlant = pageserver.kind === 'Position' && rescue?.way !== 'Survivor';
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
-  const [remoteLsn, membership, hasLastingTombstones, emptyRecords, isNextRecordCut] = await Promise.all([
-    mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
-    mayPlant ? findMembership(observed, members, signal) : undefined,
-    mayPlant && mayExclude(observed, managed) ? findLastingTombstones(observed, members, signal) : undefined,
-    isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
-      ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
-      : undefined,
-    findCutRecord(observed, pageserver, unmovedMs, signal),
-  ]);
+  const isProbed = rescue?.phase === 'Probing' && rescue.readsPartialSegments;
+  const [remote, membership, hasLastingTombstones, emptyRecords, isNextRecordCut, pageserverCommit] = await Promise.all(
+    [
+      mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
+      mayPlant ? findMembership(observed, members, signal) : undefined,
+      mayPlant && mayExclude(observed, managed) ? findLastingTombstones(observed, members, signal) : undefined,
+      isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
+        ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
+        : undefined,
+      findCutRecord(observed, pageserver, unmovedMs, signal),
+      isProbed ? findPageserverCommit(observed, rescue.lsn, signal).catch(() => undefined) : undefined,
+    ],
+  );
   const given = pendingAnnotation(observed);
   return {
     ...input,
@@ -67,7 +72,9 @@ export async function gatherInput(
     pageserver,
     lastCommit: lastCommitOf(observed.status.rescue),
     positionUnmovedMs: unmovedMs,
-    remoteLsn,
+    remoteLsn: undefined,
+    ...remote,
+    pageserverCommit,
     membership,
     managed,
     unrestartable: managed.filter((id) => cluster.repairOutlooks.strandingOf(id) !== undefined),

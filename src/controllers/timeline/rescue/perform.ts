@@ -4,12 +4,13 @@ import { NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
-import { borrowedBy, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
+import { borrowedBy, LOWERED_START_LSN, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
 import { SEGMENT_BYTES } from '../../../domain/lsn.ts';
 import { encodeEmptyRecord } from '../../../safekeeper/wal/empty-record.ts';
 import { walPageMagic } from '../../../safekeeper/wal/wal-page.ts';
 import { isForced } from '../../access/pageservers/forced-timeout.ts';
 import type { Observed } from '../steps.ts';
+import { compareRemoteWal } from './remote-commit.ts';
 
 /** The steps that change a safekeeper or a pageserver. */
 export type Change = Exclude<
@@ -65,6 +66,17 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
       return rescue;
     case 'SetCommit':
       await clientOf(step.id).setCommit(timeline, step.lsn, signal);
+      return rescue;
+    case 'CompareRemoteWal': {
+      const wal = { id: step.id, startLsn: LOWERED_START_LSN, endLsn: step.remoteLsn, segmentBytes: SEGMENT_BYTES };
+      await clientOf(step.id).setStart(timeline, LOWERED_START_LSN, signal);
+      const continuity = await compareRemoteWal(observed, wal, step.lsn, signal).finally(() =>
+        clientOf(step.id).setStart(timeline, step.lsn, signal),
+      );
+      return continuity === 'Yes' ? step.ifSame : step.otherwise;
+    }
+    case 'ResetStart':
+      await clientOf(step.id).setStart(timeline, step.lsn, signal);
       return rescue;
     case 'AppendRecord':
       await appendRecord(observed, step, signal);

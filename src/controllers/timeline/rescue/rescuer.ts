@@ -83,7 +83,12 @@ export class Rescuer {
     const input = await gatherInput(observed, decision, members, isFresh ? reading : UNREAD, signal);
     const next = nextRescueStep(input, rescue);
     if (next === undefined || next.kind === 'Copy') return undefined;
-    return inProgress(observed, decision.planned, input, await this.take(observed, input, rescue, next, signal));
+    const shown = await this.take(observed, input, rescue, next, signal);
+    if (shownPhaseOf(shown.rescue) !== shownPhaseOf(rescue)) {
+      const detail = describeStep(shown.step, shown.rescue, input);
+      this.options.log.info({ ...correlation(observed), detail }, 'Rescue advanced');
+    }
+    return inProgress(observed, decision.planned, input, shown);
   }
 
   /**
@@ -156,11 +161,6 @@ export class Rescuer {
     if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(rescue) };
     switch (step.kind) {
       case 'SaveState':
-        if (shownPhaseOf(step.rescue) !== shownPhaseOf(rescue))
-          this.options.log.info(
-            { ...correlation(observed), detail: describeStep(step, step.rescue, input) },
-            'Rescue advanced',
-          );
         return { step, rescue: step.rescue };
       case 'Wait':
         return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined };
@@ -259,7 +259,7 @@ function entryOf(
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;
   if (veto === 'NotLeading') return held;
-  if (next.kind === 'ResetGeneration') return next;
+  if (next.kind === 'ResetGeneration' || next.kind === 'ResetStart') return next;
   if (rescue.checkpointTimeout !== undefined) return { kind: 'ResetCheckpointTimeout' };
   return next.kind === 'SaveState' && next.rescue.phase === 'Abandoned' ? next : held;
 }

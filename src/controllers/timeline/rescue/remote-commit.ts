@@ -1,0 +1,67 @@
+import { Failure } from '../../../base/failure.ts';
+import { limits } from '../../../base/limits.ts';
+import type { Continuity } from '../../../domain/fingerprint.ts';
+import { PAGE_HEADER_BYTES_MAX } from '../../../domain/history/history.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
+import { INVALID_LSN, type Lsn, lsn } from '../../../domain/lsn.ts';
+import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
+import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
+import type { SparseWal } from '../../../safekeeper/wal/last-commit.ts';
+import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
+import { compareLastCommit } from '../pageserver-commits.ts';
+import type { Observed } from '../steps.ts';
+
+// Checks whether the WAL in remote storage continues the pageserver's ("Remote storage and the pageserver" in
+// docs/internals/histories.md).
+
+type Asking = Pick<Observed, 'cluster' | 'timeline' | 'record'>;
+
+/** The pageserver's response if it has no commit up to an LSN. */
+const HAS_NO_COMMIT = 412;
+
+/** The commit that remote WAL must have, to be read from `position` on. Throws a Failure if the pageserver may respond later. */
+export async function findPageserverCommit(
+  { cluster, timeline, record }: Asking,
+  position: Lsn,
+  signal: AbortSignal,
+): Promise<PageserverCommit> {
+  const starts = [record.positions.baseline?.startLsn, cluster.pageservers?.positions.ancestorOf(timeline)?.lsn];
+  const isAtStart = (start = INVALID_LSN) =>
+    start !== INVALID_LSN && position <= start + PAGE_HEADER_BYTES_MAX && start <= position + PAGE_HEADER_BYTES_MAX;
+  if (starts.some(isAtStart)) return 'None';
+  const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+  const times = await shard?.client.timesOf(shard, timeline.timelineId, position, signal, limits.fingerprintTimeoutMs);
+  if (times === undefined || times.status >= 500)
+    throw new Failure('Unreachable', 'the pageserver does not report the time of its last commit');
+  return times.lastCommitUs ?? (times.status === HAS_NO_COMMIT ? 'None' : 'Unknown');
+}
+
+/**
+ * Whether the WAL that a safekeeper reads from remote storage continues the pageserver's at `position`. Throws a Failure if the
+ * pageserver, the safekeeper or remote storage may respond later.
+ */
+export async function compareRemoteWal(
+  asking: Asking,
+  { id, ...range }: Omit<SparseWal, 'readByte'> & { readonly id: SafekeeperId },
+  position: Lsn,
+  signal: AbortSignal,
+): Promise<Continuity> {
+  const client = asking.cluster.safekeepers.get(id)?.client;
+  const readByte = async (from: Lsn) => {
+    const digest = await client?.walDigest(
+      asking.timeline,
+      { from, until: lsn(from + 1n) },
+      limits.probeTimeoutMs,
+      signal,
+    );
+    if (digest === undefined || (digest.kind === 'Unreadable' && digest.isStorageFailing === true))
+      throw new Failure('Unreachable', `safekeeper ${id} cannot read remote storage`);
+    return byteOfDigest(digest);
+  };
+  const commit = await findPageserverCommit(asking, position, signal);
+  if (commit === 'Unknown') return 'Unknown';
+  if (commit !== 'None')
+    return (await compareLastCommit(asking, { ...range, readByte }, position, commit, signal)).continuity;
+  const isWithin = await isWithinRecord(readByte, position, range.segmentBytes);
+  return isWithin === undefined ? 'Unknown' : isWithin ? 'No' : 'Yes';
+}

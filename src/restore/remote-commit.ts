@@ -1,0 +1,42 @@
+import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
+import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
+import type { Seed } from '../domain/rescue/seed.ts';
+import { findLastCommit } from '../safekeeper/wal/last-commit.ts';
+import { segmentNumber } from '../safekeeper/wal/wal-segment.ts';
+import type { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
+
+// Checks whether the WAL in remote storage continues the pageserver's ("Remote storage and the pageserver" in
+// docs/internals/histories.md).
+
+const PIECE_BYTES = 1024n * 1024n;
+/** How far back the last commit is looked for. The safekeeper cannot start during that search, which takes seconds at this limit. */
+const RECORDS_MAX = 250_000;
+
+/**
+ * Whether the uploaded WAL from `startLsn` to `endLsn` is proven to have the pageserver's last commit. Also true if the seed names
+ * no commit, because the pageserver then has none of this timeline.
+ */
+export async function hasPageserverCommit(
+  objects: UploadedObjects,
+  { startLsn, endLsn }: { readonly startLsn: Lsn; readonly endLsn: Lsn },
+  seed: Pick<Seed, 'lsn' | 'lastCommitUs'>,
+): Promise<boolean> {
+  if (seed.lastCommitUs === undefined) return true;
+  // The search goes backwards, and a record's header may lie in two pieces.
+  const pieces = new Map<bigint, Promise<Uint8Array>>();
+  const readByte = async (position: Lsn) => {
+    const from = lsn(position - (position % PIECE_BYTES));
+    if (!pieces.has(from)) {
+      for (const held of pieces.keys()) if (held > from + PIECE_BYTES) pieces.delete(held);
+      const offset = Number(from % BigInt(SEGMENT_BYTES));
+      pieces.set(from, objects.read(segmentNumber(from, SEGMENT_BYTES), offset, Number(PIECE_BYTES)));
+    }
+    return (await pieces.get(from))?.[Number(position - from)];
+  };
+  const commit = await findLastCommit(
+    { startLsn, endLsn, segmentBytes: SEGMENT_BYTES, readByte },
+    seed.lsn,
+    RECORDS_MAX,
+  );
+  return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, commit === undefined ? [] : [commit]) === 'Yes';
+}
