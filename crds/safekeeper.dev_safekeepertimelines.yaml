@@ -1269,6 +1269,11 @@ spec:
                           maxLength: 64
                           type: string
                       type: object
+                    unusedRemoteLsn:
+                      description: End of WAL in remote storage that is left alone, because it is not proven to continue the pageserver's WAL.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     waitsFor:
                       description: An ancestor that lacks the WAL up to the branch point.
                       maxLength: 128

@@ -11,6 +11,7 @@ const COMMON = {
   keepLsn: 0x1700n,
   committedLsn: 0x2400n,
   pageserverLsn: 0x1500n,
+  unusedRemoteLsn: 16_384n,
   remoteLsn: 0x2000n,
   lostBranches: ['c'.repeat(32)],
   hasCompute: true,

@@ -177,6 +177,20 @@ test("a branch is rescued once its ancestor's compute has brought the branch poi
     ]);
   }));
 
+test("a branch is in doubt if the bytes of its ancestor's compute cannot be compared", () =>
+  hour({ ...TYPICAL, hidesBytes: true }, async (it) => {
+    const branch = it.timelines[1]!;
+    await loseBranchPoint(it, [branch]);
+    it.decide();
+    await until(it, () => it.world.resources.describe(branch).includes('pg_postmaster_start_time'));
+    expect([it.entryOf(it.timelines[0]!), it.world.resources.saysSafe]).toMatchObject([
+      { phase: 'Done', compute: 'Started' },
+      false,
+    ]);
+    it.world.resources.annotate(branch, annotations.rescue, `${it.entryOf(it.timelines[0]!)!.id} keep-branch`);
+    await it.untilSafe(400);
+  }));
+
 test('a branch that the pageserver has deleted needs nobody', () =>
   hour(TYPICAL, async (it) => {
     await it.stopComputes();

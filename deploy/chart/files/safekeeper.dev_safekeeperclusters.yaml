@@ -1559,6 +1559,12 @@ spec:
                                     isProbe:
                                       description: Set if the restore container looks for later WAL in remote storage first.
                                       type: boolean
+                                    lastCommitUs:
+                                      description: Time of the pageserver's last commit, in microseconds since 1970. Remote WAL is used only if it has that
+                                        commit.
+                                      maxLength: 20
+                                      pattern: ^[0-9]+$
+                                      type: string
                                     lsn:
                                       description: Where it begins.
                                       maxLength: 17

@@ -86,7 +86,7 @@ function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Parti
   if (foreignTerm !== undefined)
     return 'rescued. The compute has written another history: save its new rows with pg_dump, then restart it.';
   if (compute === 'Started')
-    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'It can send the WAL that is listed as lost only if it was running before the loss. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
+    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'If it has been running since before the loss, it sends the WAL that is listed as lost again; the rescue has no proof of that. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart those that hang in their start.';
   return 'rescued. Restart computes that hang in their start. Leave one that still runs: it is taken over when it reaches the safekeepers.';
 }

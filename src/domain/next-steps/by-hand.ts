@@ -43,7 +43,7 @@ interface Causes {
   /** `keep` is the annotation that keeps the branch. */
   BranchInDoubt: {
     readonly keep: { readonly key: string; readonly value: string };
-    readonly isAncestorUnseen: boolean;
+    readonly doubt: BranchDoubt;
   };
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
   ClusterGone: { readonly selector: string };
@@ -59,6 +59,20 @@ const NOTES_ON_ORIGIN = {
 };
 
 const FINISH = 'Finish or repeat the membership change';
+
+/**
+ * Why a branch may begin in WAL that was given up. `UnseenAncestor`: no safekeeper has its ancestor. `Compute`: nothing proves that
+ * the ancestor's compute has sent the lost WAL again. `Fork`: the ancestor has had two histories.
+ */
+export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Fork';
+
+const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
+  UnseenAncestor:
+    'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it',
+  Compute:
+    'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
+  Fork: 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
+};
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
   BadReplica: ({ id, members, origin }) => {
@@ -106,12 +120,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     action: DELETE_REPLICA,
     note: 'Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.',
   }),
-  BranchInDoubt: ({ keep, isAncestorUnseen }) => ({
-    text: isAncestorUnseen
-      ? 'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it'
-      : 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
-    action: { kind: 'AnnotateTimeline', ...keep },
-  }),
+  BranchInDoubt: ({ keep, doubt }) => ({ text: BRANCH_QUESTIONS[doubt], action: { kind: 'AnnotateTimeline', ...keep } }),
   ClusterGone: ({ selector }) => ({
     text: 'No timeline is deleted with its object',
     action: { kind: 'DeleteObjects', selector },

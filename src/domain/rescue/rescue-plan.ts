@@ -123,7 +123,7 @@ export interface RescuePlan {
   /** See {@link RescueInput.remoteLsn}. */
   readonly remoteLsn: Lsn | undefined;
   /** See {@link RescueInput.unusedRemoteLsn}. */
-  readonly unusedRemoteLsn?: Lsn | undefined;
+  readonly unusedRemoteLsn: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are created. */
   readonly readsPartialSegments: boolean;
   /** Whether a compute has shown its term to a replica since the loss. A compute cannot do that on a sealed replica. */

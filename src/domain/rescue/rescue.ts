@@ -152,10 +152,10 @@ export type Ended =
  * What is known of a running compute.
  * - `Found`: it has asked a seed for a vote. The seeds are made to name it as their writer.
  * - `Fenced`: all seeds name it, and a fence makes it campaign again.
- * - `Resumed`: it has sent its WAL to the seeds.
+ * - `Resumed`: it has sent its WAL to the seeds, with all commits that were known to be lost.
  * - `Stuck`: it does not send its WAL, which it has probably removed.
  * - `Foreign`: it has written another history.
- * - `Started`: a compute was elected, and nothing shows that it has the lost WAL, so it may be a new one.
+ * - `Started`: a compute was elected, and nothing proves that it has the lost WAL, so it may be a new one.
  */
 export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
 

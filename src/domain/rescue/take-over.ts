@@ -29,6 +29,8 @@ import { abandon, enter, save } from './transitions.ts';
 // How a rescue takes over a compute that has outlived the replicas, so that it goes on writing to the seeds.
 
 type Resuming = PageserverRescueIn<'Resuming'>;
+/** `Unproven`: the compute behaves like the old one, but its bytes cannot be compared. It is stored as `Started`. */
+type Verdict = ComputeState | 'Unproven';
 type Writer = Pick<PageserverFacts, 'term' | 'compute' | 'foreignTerm' | 'hasCompute'>;
 
 /** A running compute reaches a seed within this time, because it tries each safekeeper once a second. */
@@ -60,8 +62,8 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence is taken
- * for the old one, and only the old one can bring back the WAL up to lost branch points. The delay is also needed if a
+ * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence may be
+ * the old one, which puts the lost branches in doubt, and so costs a person's decision. The delay is also needed if a
  * member is gone, because the last seed has then only just completed the majority that a new compute needs.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
@@ -92,35 +94,35 @@ function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Prese
 function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
-  const isKnown = mayBeOldCompute(input, rescue, elected);
+  const continuity = continuityOf(
+    awaitedCommits(rescue),
+    elected.flatMap(({ status }) => status?.fingerprints ?? []),
+  );
+  const mayBeOld = continuity === 'Unknown' ? isElectedLate(input, rescue, elected) : continuity === 'Yes';
+  const hasNothingToProve = rescue.committedLsn <= rescue.lsn && rescue.lostBranches.length === 0;
+  const verdict = !mayBeOld ? 'Started' : continuity === 'Yes' || hasNothingToProve ? 'Resumed' : 'Unproven';
   // Wait for the lost WAL only from the old compute. A new compute never sends it.
-  const goalLsn = isKnown ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
+  const goalLsn = mayBeOld ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>
     status?.compute === 'Streaming' && status.commitLsn >= goalLsn ? id : [],
   );
-  if (waitedMs >= COMPUTE_RECONNECT_MS && areMajority(sent, members.sets))
-    return endWith(input, rescue, isKnown ? 'Resumed' : 'Started');
+  if (waitedMs >= COMPUTE_RECONNECT_MS && areMajority(sent, members.sets)) return endWith(input, rescue, verdict);
   const isMoving = elected.some(({ id }) => unmovedForMs(memory, id, nowMs) < COMPUTE_RECONNECT_MS);
   const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
   // Wait longer only while WAL arrives. A compute that fails to start is elected again and again, and writes nothing.
-  if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || isKnown) && waitedMs < 10 * RESUME_MS_MAX))
+  if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || mayBeOld) && waitedMs < 10 * RESUME_MS_MAX))
     return { kind: 'Wait', on: 'Compute' };
-  if (isKnown && !hasWritten) return endWith(input, rescue, 'Stuck');
+  if (mayBeOld && !hasWritten) return endWith(input, rescue, 'Stuck');
   const lastLsn = awaitedCommits(rescue)?.lsn ?? rescue.lsn;
   const hasSentAll = elected.some(({ status }) => status !== undefined && status.flushLsn >= lastLsn);
-  return endWith(input, rescue, isKnown && hasSentAll ? 'Resumed' : 'Started');
+  return endWith(input, rescue, hasSentAll ? verdict : 'Started');
 }
 
 /**
- * Whether the elected compute counts as the one that wrote the lost WAL. The fingerprint of the WAL that it has sent
- * decides. Until those bytes have arrived, or if too few were lost to compare, the time of its election decides. A new
- * compute that waits for a majority also connects to the first seed. But the old compute is elected again only after
- * the fence, or after a seed's temporary generation has restarted its walproposer.
+ * Whether the compute was elected as late as the old one would be: after the fence, or after a seed's temporary generation has
+ * restarted its walproposer. That is a reason to wait for the lost WAL, but no proof, because a new compute can be slow.
  */
-function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
-  const sent = elected.flatMap(({ status }) => status?.fingerprints ?? []);
-  const continuity = continuityOf(awaitedCommits(rescue), sent);
-  if (continuity !== 'Unknown') return continuity === 'Yes';
+function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
   return rescue.compute === 'Fenced' || (rescue.compute === 'Found' && mayHaveBorrowed);
 }
@@ -130,15 +132,16 @@ function mayBeOldCompute({ managed }: RescueInput, rescue: Resuming, elected: re
  * A shard that was ahead of the seeds must have advanced with this compute's WAL. And if the compute has written no
  * WAL, Postgres must be able to start at the seeds' position.
  */
-function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | undefined): RescueStep {
+function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefined): RescueStep {
   const { pageserver } = input;
+  const compute = stateOf(verdict);
   const { lsn, pageserverLsn = lsn, isReplayed } = rescue;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
   const statuses = presentOf(input, rescue).flatMap(({ status }) => status ?? []);
   const isLevel = pageserver.lowestLsn === pageserver.highestLsn;
   const hasWritten = compute !== 'Stuck' && statuses.some(hasWal);
   const goesOn = hasWritten && (pageserverLsn <= lsn || pageserver.lowestLsn > pageserverLsn);
-  if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, compute);
+  if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, verdict);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
   // The rescue writes no WAL record while a compute is connected. The compute would then panic, and its cache may have
@@ -149,19 +152,27 @@ function endWith(input: RescueInput, rescue: Resuming, compute: ComputeState | u
     : enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
 }
 
-/** Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their history back. */
+/**
+ * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their history back.
+ * Those whose branch point an `Unproven` compute has passed are left out too, and come into doubt (lost-branches.ts).
+ */
 export function finish(
   input: RescueInput,
   rescue: PageserverRescueIn<'Resuming' | 'Appending'>,
-  compute: ComputeState | undefined,
+  verdict: Verdict | undefined,
 ): RescueStep {
+  const compute = stateOf(verdict);
   const commits = answersOf(input.observation).flatMap(({ status }) =>
-    compute === 'Resumed' && hasGoneOn(status, rescue) ? status.commitLsn : [],
+    (verdict === 'Resumed' || verdict === 'Unproven') && hasGoneOn(status, rescue) ? status.commitLsn : [],
   );
   const lostBranches = lostBranchesAfter(input.pageserver, rescue, commits.reduce(maxLsn, rescue.lsn));
   const ownTerm = rescue.phase === 'Appending' ? rescue.ownTerm : undefined;
   const done = { phase: 'Done', isReplayed: rescue.isReplayed, ownTerm, compute, lostBranches } as const;
   return requireQuorum(input, rescue) ?? enter(input, rescue, done);
+}
+
+function stateOf(verdict: Verdict | undefined): ComputeState | undefined {
+  return verdict === 'Unproven' ? 'Started' : verdict;
 }
 
 /**

@@ -5,8 +5,8 @@ import { planRescue, type RescueInput, restartsOf } from '../../../src/domain/re
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { LOWERED_START_LSN, withoutTrace } from '../../../src/domain/rescue/seed.ts';
 import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
-import { changed, LOST, NOW_MS, WALL_MS } from '../../support/domain/observations.ts';
-import { ALL_LOST, type Answers, situation, written } from '../../support/domain/rescues.ts';
+import { LOST, NOW_MS, WALL_MS } from '../../support/domain/observations.ts';
+import { ALL_LOST, type Answers, changed, situation, written } from '../../support/domain/rescues.ts';
 
 const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
 const SEED = written(1_000, [0, 1_000]);

@@ -83,11 +83,11 @@ test("the tenant's setting is put back while the rescue waits for anything but t
   });
 });
 
-test('only a compute that was taken over makes up for a known loss', () => {
+test('the moment of its election does not prove that a compute has made up for a known loss', () => {
   const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
   const ended = (compute?: string) =>
     storeRescue(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue).entry;
-  expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
+  expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
   expect(ended('Found')).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });

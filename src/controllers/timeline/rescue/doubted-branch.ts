@@ -1,6 +1,7 @@
 import { annotations } from '../../../api/names.ts';
 import type { Outcome } from '../../../domain/conditions/conditions.ts';
 import { formatTenantTimelineId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
+import type { BranchDoubt } from '../../../domain/next-steps/by-hand.ts';
 import { blocked } from '../../../domain/recovery/plan.ts';
 import { doubtAt, NO_RESCUE, withDoubts, withLost, withoutDoubts } from '../../../domain/rescue/branch-facts.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
@@ -30,7 +31,11 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
     return askAbout(
       branch === timeline.timelineId ? 'It' : `Its ancestor ${branch}`,
       id,
-      owner.name.timelineId === branch,
+      owner.name.timelineId === branch
+        ? 'UnseenAncestor'
+        : owner.positions.baseline?.rescue === id
+          ? 'Compute'
+          : 'Fork',
     );
   const facts =
     decision.order === 'Retire'
@@ -92,10 +97,14 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
   return line;
 }
 
-function askAbout(subject: string, id: string, isAncestorUnseen: boolean): Outcome {
-  const message = isAncestorUnseen
-    ? `${subject} branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.`
-    : `${subject} branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.`;
+const DOUBTS: Record<BranchDoubt, string> = {
+  UnseenAncestor: 'branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.',
+  Compute:
+    "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but that could not be compared with the lost WAL.",
+  Fork: 'branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.',
+};
+
+function askAbout(subject: string, id: string, doubt: BranchDoubt): Outcome {
   const keep = { key: annotations.rescue, value: `${id} keep-branch` };
-  return blocked('BranchInDoubt', message, undefined, { kind: 'BranchInDoubt', keep, isAncestorUnseen });
+  return blocked('BranchInDoubt', `${subject} ${DOUBTS[doubt]}`, undefined, { kind: 'BranchInDoubt', keep, doubt });
 }

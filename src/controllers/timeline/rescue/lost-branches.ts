@@ -221,7 +221,21 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
   const facts = wasLostWith === undefined ? known : withoutLossesOf(known, wasLostWith);
   if (entry?.phase !== 'Done' && entry?.phase !== 'Retired') return facts;
   const ids = withDescendants(observed, (entry.lostBranches ?? []) as TimelineId[]);
-  return withLost(entry.compute === 'Resumed' ? withoutLossesOf(facts, entry.id) : facts, ids, entry.id);
+  const doubted = withDescendants(observed, unprovenBranches(observed, entry));
+  const kept = entry.compute === 'Resumed' || doubted.length > 0 ? withoutLossesOf(facts, entry.id) : facts;
+  return withLost(doubted.length > 0 ? withDoubts(kept, doubted, entry.id) : kept, ids, entry.id);
+}
+
+/**
+ * The branches that a rescue which has just ended neither loses nor keeps. A compute has written past their branch points, and nothing
+ * proves that it is the old one.
+ */
+function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
+  if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
+  const beyond = (cluster.pageservers?.positions.branchesOf(timeline) ?? []).filter(({ lsn }) => lsn > rescue.lsn);
+  return beyond
+    .map(({ timelineId }) => timelineId)
+    .filter((id) => rescue.lostBranches.includes(id) && entry.lostBranches?.includes(id) !== true);
 }
 
 /**
