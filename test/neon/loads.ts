@@ -90,22 +90,41 @@ export const LOAD_HISTORIES: Readonly<Record<string, History>> = {
     needsOperator: true,
     async play(site) {
       const { main } = site;
-      const pauseOf = async (share?: number, midway?: () => Promise<void>) => {
+      const pauseOf = async (what: string, share?: number, midway?: () => Promise<void>) => {
         await main.untilIngested();
-        const { fromS } = await timed(() => bulkLoad(main, BULK_MIB, share, midway));
+        await main.untilLevel();
+        const cores = busyCores();
+        let busy = 0;
+        const loaded = () => void (busy = cores());
+        const { fromS } = await timed(() => bulkLoad(main, BULK_MIB, { share, midway, loaded }));
         site.check(await main.commits(), 'commits hang');
-        say(
-          `a load ${midway ? 'with' : 'without'} a loss has paused commits for ${main.pauseSince(fromS).toFixed(1)} s`,
-        );
-        return main.pauseSince(fromS);
+        const pauseS = main.pauseSince(fromS);
+        say(`a load ${what} has paused commits for ${pauseS.toFixed(1)} s, with ${busy.toFixed(2)} busy cores`);
+        return { pauseS, busy };
       };
       await main.warmUp();
-      const [withLoss, without]: [number[], number[]] = [[], []];
+      const rounds = [];
       for (let round = 0; round < ROUNDS; round++) {
-        without.push(await pauseOf());
-        withLoss.push(await pauseOf(0.2 + 0.1 * (round % 4), () => loseDisk(site, round)));
+        const [safekeeper, share] = [site.safekeeper(IDS[round % IDS.length]!), 0.2 + 0.1 * (round % 4)];
+        // The safekeeper that serves the pageserver is the slowest. After this restart it is another one, for both faults.
+        await safekeeper.stop();
+        await main.commits();
+        await main.untilIngested();
+        await safekeeper.start();
+        await site.untilWhole();
+        const whole = await pauseOf('alone');
+        const stopped = await pauseOf('with a stopped safekeeper', share, () => safekeeper.stop());
+        await safekeeper.start();
+        await site.untilWhole();
+        rounds.push({ whole, stopped, lost: await pauseOf('with a lost disk', share, () => loseDisk(site, round)) });
       }
-      comparePauses(site, withLoss, without);
+      const pauses = (arm: 'whole' | 'stopped' | 'lost') => rounds.map((round) => round[arm].pauseS);
+      comparePauses(site, pauses('lost'), pauses('whole'));
+      site.measure('with a safekeeper merely stopped', Math.max(...pauses('stopped')));
+      site.measure('median with the loss', median(pauses('lost')));
+      site.measure('median without', median(pauses('whole')));
+      site.measure('median with a stopped safekeeper', median(pauses('stopped')));
+      site.measure('busy cores without the loss', median(rounds.map(({ whole }) => whole.busy)));
     },
   },
 

@@ -26,10 +26,11 @@ const FAULTS: Readonly<Record<string, (site: Site, target: Target) => Promise<vo
     await site.safekeeper(id).start();
   },
   async 'a disk is lost during a bulk load'(site, { id, branch }) {
-    await bulkLoad(branch, BULK_MIB, 0.3, async () => {
+    const midway = async () => {
       await site.safekeeper(id).replaceDisk();
       await site.safekeeper(id).start();
-    });
+    };
+    await bulkLoad(branch, BULK_MIB, { share: 0.3, midway });
   },
   async 'a disk is lost while a compute is suspended'(site, { id, branch }) {
     await branch.suspend();
