@@ -7,7 +7,7 @@ import { areMajority, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Reading } from '../../domain/observation.ts';
 import type { Condition } from '../../domain/conditions/reasons.ts';
 import { hasWitnessBound, highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
-import { mostAdvanced } from '../../domain/log-position.ts';
+import { compareLogEnds, mostAdvanced } from '../../domain/log-position.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
@@ -85,8 +85,9 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
   const { entry } = rescuing ?? {};
   if (!isDecidable(entry) || paused !== undefined) return {};
   const logs = planned.replicas.flatMap(({ id, status }) => (status === undefined ? [] : { ...status, id }));
-  const [best] = mostAdvanced(logs).map(({ id }) => Number(id));
-  return { isRescuable: true, survivor: entry?.survivor ?? entry?.source ?? best };
+  const kept = logs.find(({ id }) => Number(id) === (entry?.survivor ?? entry?.source));
+  const best = kept === undefined ? mostAdvanced(logs) : logs.filter((log) => compareLogEnds(log, kept) === 0);
+  return { isRescuable: true, survivors: best.map(({ id }) => Number(id)) };
 }
 
 /**

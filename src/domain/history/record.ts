@@ -95,8 +95,10 @@ export function followPageserver(
   if (known === undefined) return undefined;
   const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
   const isResumed = (log: Log) => beginsEarlier(log, known) && log.lastLogTerm === known.resumedTerm;
+  // A compute may have sent the same commits to two logs with different terms. The pageserver's last commit then speaks for both.
+  const isOnBaseline = related.some((log) => log.kind !== 'Other' && hasTakenCommit(log, known.startLsn, ingested));
   const isTaken = (log: Log & Relation) =>
-    log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
+    !isOnBaseline && log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
   // A log that begins later does not count if the pageserver has other WAL: after a crash, the pageserver may have

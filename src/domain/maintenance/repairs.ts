@@ -109,7 +109,8 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
-    verdict?.rescue === undefined && (verdict?.witnesses.includes(id) === true || verdict?.survivor === Number(id))
+    verdict?.rescue === undefined &&
+    (verdict?.witnesses.includes(id) === true || verdict?.survivors?.includes(Number(id)) === true)
   );
 }
 

@@ -72,8 +72,8 @@ export interface TimelineVerdict {
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Set while the command `rescue` could begin a rescue. */
   readonly isRescuable?: boolean | undefined;
-  /** The member whose WAL a rescue would keep, or else the most advanced member. Its replica may be hollow. */
-  readonly survivor?: number | undefined;
+  /** The members with the WAL that a rescue would keep, or else the most advanced members. Their replicas may be hollow. */
+  readonly survivors?: readonly number[] | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
   /** Whether the timeline's settings let the operator restart the member in `repair`. */

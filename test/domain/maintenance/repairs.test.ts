@@ -36,8 +36,8 @@ test("a rescue leaves another timeline's survivor running until that is decided 
   const stopped = { witnesses: ids(2), conditions: quorum('False') };
   expect(restarted(stopped, { isRescuable: true })).toEqual([]);
   // All are hollow, and the plan keeps one of them.
-  expect(restarted(stopped, { isRescuable: true, witnesses: [], survivor: 1 })).toEqual([]);
-  expect(restarted(stopped, { isRescuable: true, witnesses: [], survivor: 2 })).toEqual([1]);
+  expect(restarted(stopped, { isRescuable: true, witnesses: [], survivors: [2, 1] })).toEqual([]);
+  expect(restarted(stopped, { isRescuable: true, witnesses: [], survivors: [2] })).toEqual([1]);
   // No decision is possible, or the one bad voter is no majority.
   expect(restarted(stopped)).toEqual([1]);
   expect(restarted(stopped, { isRescuable: true, sealed: ids(2) })).toEqual([1]);

@@ -8,6 +8,7 @@ import { premisesOfCalm } from './reports.ts';
 import {
   asksAboutBranch,
   describeReplicas,
+  hasBegunAgain,
   hasDiskFromBeforeSeeds,
   hasEnoughWitnesses,
   hasGoneBack,
@@ -110,6 +111,7 @@ function canHeal(world: World, timeline: Timeline): boolean {
     (newMembers === undefined || isMajority(newMembers, (id) => !world.retired.has(id))) &&
     hasEnoughWitnesses(world, timeline) &&
     !timeline.isGivenUp &&
+    !hasBegunAgain(world, timeline) &&
     !waitsForCompute(world, timeline) &&
     world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, each.id)) &&
     !timeline.computeList

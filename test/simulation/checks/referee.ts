@@ -73,6 +73,8 @@ export class Referee {
         // A compute has begun it again, and nothing shows that the lost disks had no more.
         (timeline.hasEverForked && !timeline.hasAcceptedLoss) ||
         hasDiskFromBeforeSeeds(world, timeline) ||
+        // Until a rescue ends, a compute from before the loss cannot commit on its seeds.
+        isUnderWay(rescueOf(world, timeline)) ||
         isStillHollow(world, knowledge, timeline),
     );
     if (count <= endangered.length) return;

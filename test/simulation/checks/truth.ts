@@ -44,6 +44,17 @@ export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boo
   return timeline.hasAcceptedLoss && (new Set(starts).size > 1 || areAllOld);
 }
 
+/** A compute has begun it again on empty replicas. Even if that has lost nothing, nobody can know it, so a person has to decide. */
+export function hasBegunAgain(world: World, timeline: Timeline): boolean {
+  return (
+    timeline.members.some(
+      (id) =>
+        (world.neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? 0) >
+        Math.max(timeline.seededAt, timeline.acceptedStart),
+    ) && !isUnderWay(rescueOf(world, timeline))
+  );
+}
+
 /** No member lacks anything, though some may be unreachable. */
 export function hasAllData(world: World, timeline: Timeline): boolean {
   const isComplete = (id: number) => !isAbsent(world, timeline, id) && !hasGoneBack(world, timeline, id);

@@ -172,6 +172,7 @@ export class Neon extends EventEmitter<Events> {
 
   /** From now on only this counts as acknowledged. */
   acceptLoss(timeline: Timeline, kept: Log): void {
+    timeline.acceptedStart = kept.history[0]?.start ?? 0;
     timeline.goOnWith(kept);
     Object.assign(timeline, { replaced: [], hasLostCommits: false, hasAcceptedLoss: true });
     this.emit('lossAccepted', timeline);

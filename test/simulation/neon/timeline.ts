@@ -48,6 +48,8 @@ export class Timeline {
   hasAcceptedLoss = false;
   /** Where the last rescue with seeds has let it go on, unless a survivor was copied since. */
   seededAt = 0;
+  /** Where the log begins that a person has last accepted. */
+  acceptedStart = 0;
   /** No pageserver can serve it, and its status says so. */
   isGivenUp = false;
 
