@@ -68,10 +68,9 @@ test('without the fingerprint, a repeated term passes for Safe', () => {
   expect(violationsIn(REPEATED_TERM)).toEqual(['the status says Safe without the commits']);
 });
 
-// Known faults: "What the searches find" in docs/internals/model-check.md. A row that is mended moves to the first test.
 test.each<[string, Partial<Situation>]>([
   ['its election outlasts the timers', { newCompute: 'Slow' }],
   ['it wins the election after the fence', { compute: 'Known' }],
-])('a new compute passes for the old one if %s', (_when, change) => {
-  expect(violationsIn({ ...WITH_NEW_COMPUTE, ...change })).toEqual(['the result denies a loss']);
+])('a new compute does not pass for the old one if %s', (_when, change) => {
+  expect(violationsIn({ ...WITH_NEW_COMPUTE, ...change })).toEqual([]);
 });

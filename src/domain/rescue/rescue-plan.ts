@@ -280,8 +280,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
 }
 
 /**
- * Whether `committedLsn` is a commit of a foreign compute. The plan gives up all of those anyway, and counting each new
- * one would change the plan's id and void every decision.
+ * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan gives up all commits of
+ * that compute anyway. Counting each new one would change the plan's id, and so void every decision.
  */
 function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
   return [...recorded.values()].some(

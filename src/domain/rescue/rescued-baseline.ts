@@ -26,7 +26,9 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  const recordedLsn = minLsn(soundEnd(baseline, status), baseline?.endLsn ?? INVALID_LSN);
+  // The survivor may have forgotten some of its commits in a restart. The plan knows them from peers and from the baseline.
+  const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
+  const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
   const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
   const lagging = rescue.absent.length === 0 ? replicas.filter(isWitness) : [];

@@ -67,6 +67,15 @@ test.each<[string, Answers, object, object]>([
   expect(situation(answers, changes).plan).toMatchObject({ ...expected, refusal: undefined });
 });
 
+test.each([{ replacedEndLsn: 9_000n }, { replacedBytes: 1n }])(
+  'a plan counts on no remote WAL beside a history that was left: %o',
+  (left) => {
+    const { input } = situation({ 1: LOST, 2: LOST, 3: LOST }, { remoteLsn: 5_000n });
+    const remoteLsnWith = (more: object) => planRescue({ ...input, baseline: recordOf(at(1_000), more) }).remoteLsn;
+    expect([remoteLsnWith({}), remoteLsnWith(left)]).toEqual([5_000n, 0n]);
+  },
+);
+
 test('a compute that is still sending WAL is not taken for one without it', () => {
   const each = at(800, { compute: 'Streaming' });
   const { plan } = situation({ 1: each, 2: each, 3: LOST }, { sinceMs: NOW_MS, memory: EMPTY_MEMORY });

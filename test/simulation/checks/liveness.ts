@@ -112,6 +112,7 @@ function canHeal(world: World, timeline: Timeline): boolean {
     hasEnoughWitnesses(world, timeline) &&
     !timeline.isGivenUp &&
     !hasBegunAgain(world, timeline) &&
+    !hasDiskFromBeforeSeeds(world, timeline) &&
     !waitsForCompute(world, timeline) &&
     world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, each.id)) &&
     !timeline.computeList
