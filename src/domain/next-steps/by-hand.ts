@@ -120,7 +120,10 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     action: DELETE_REPLICA,
     note: 'Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.',
   }),
-  BranchInDoubt: ({ keep, doubt }) => ({ text: BRANCH_QUESTIONS[doubt], action: { kind: 'AnnotateTimeline', ...keep } }),
+  BranchInDoubt: ({ keep, doubt }) => ({
+    text: BRANCH_QUESTIONS[doubt],
+    action: { kind: 'AnnotateTimeline', ...keep },
+  }),
   ClusterGone: ({ selector }) => ({
     text: 'No timeline is deleted with its object',
     action: { kind: 'DeleteObjects', selector },

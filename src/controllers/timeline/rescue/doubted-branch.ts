@@ -98,7 +98,8 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
 }
 
 const DOUBTS: Record<BranchDoubt, string> = {
-  UnseenAncestor: 'branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.',
+  UnseenAncestor:
+    'branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.',
   Compute:
     "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but that could not be compared with the lost WAL.",
   Fork: 'branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.',
