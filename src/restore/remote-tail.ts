@@ -3,7 +3,7 @@ import { type Lsn, minLsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import type { Baseline } from '../domain/history/record.ts';
 import { mayContinue, soundEndOf } from '../domain/rescue/partial-segments.ts';
 import { type Seed, seedSettings } from '../domain/rescue/seed.ts';
-import { readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';
+import { type PartialUpload, readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';
 import { type RemoteStorage, remoteStorageFailed } from '../remote-storage/remote-storage.ts';
 import { allocateWalBuffers, verifyWal } from '../safekeeper/wal/verify-wal.ts';
 import { LONG_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from '../safekeeper/wal/wal-page.ts';
@@ -48,19 +48,18 @@ export async function findRemoteTail(
   };
   const fromLsn = startOf(seed.lsn);
   const logs = withoutStale(partials.filter((partial) => mayContinue(partial, seed, baseline)));
+  const replacesWhole = async (partial: PartialUpload, segmentLsn: Lsn) => {
+    const replacedLsn = await findReplacedLsn(storage, id, partial, seed.lsn, signal);
+    const wal = { fromLsn, toLsn: segmentLsn, walSegmentSize: SEGMENT_BYTES, partial };
+    const objects = new UploadedObjects(storage, id, wal, signal);
+    if (replacedLsn === undefined || (await isFromBefore(objects, segmentLsn, baseline))) return false;
+    // A damaged upload differs too.
+    return (await verify(objects, seed.lsn, partial.flushLsn)).endLsn > replacedLsn;
+  };
   let toLsn = ranges.find((range) => range.fromLsn <= seed.lsn && seed.lsn < range.toLsn)?.toLsn ?? fromLsn;
   for (const partial of logs) {
     const segmentLsn = startOf(partial.flushLsn);
-    const replacedLsn = segmentLsn < toLsn ? await findReplacedLsn(storage, id, partial, seed.lsn, signal) : undefined;
-    const objects = new UploadedObjects(
-      storage,
-      id,
-      { fromLsn, toLsn: segmentLsn, walSegmentSize: SEGMENT_BYTES, partial },
-      signal,
-    );
-    if (replacedLsn === undefined || (await isFromBefore(objects, segmentLsn, baseline))) continue;
-    // A damaged upload differs too.
-    if ((await verify(objects, seed.lsn, partial.flushLsn)).endLsn > replacedLsn) toLsn = segmentLsn;
+    if (segmentLsn < toLsn && (await replacesWhole(partial, segmentLsn))) toLsn = segmentLsn;
   }
   // The pageserver's last commit may be in an earlier segment.
   const startLsn = ranges.find((range) => range.fromLsn <= fromLsn && fromLsn <= range.toLsn)?.fromLsn ?? fromLsn;
@@ -80,9 +79,11 @@ export async function findRemoteTail(
     const { endLsn } = await verify(objects, whole.endLsn, limitLsn);
     if (endLsn > best.endLsn && startOf(endLsn) === lastLsn) best = { endLsn, objects };
   }
-  const { endLsn, objects } = best;
-  if (endLsn <= seed.lsn) return undefined;
-  return { endLsn, lastSegment: objects === undefined ? undefined : await readLastSegment(storage, objects, endLsn) };
+  return best.endLsn > seed.lsn ? await tailOf(storage, best.endLsn, best.objects) : undefined;
+}
+
+async function tailOf(storage: RemoteStorage, endLsn: Lsn, partial: UploadedObjects | undefined): Promise<RemoteTail> {
+  return { endLsn, lastSegment: partial === undefined ? undefined : await readLastSegment(storage, partial, endLsn) };
 }
 
 /**

@@ -48,7 +48,6 @@ export async function gatherInput(
       : [];
   const mayPlant = pageserver.kind === 'Position' && rescue?.way !== 'Survivor';
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
-  const isProbed = rescue?.phase === 'Probing' && rescue.readsPartialSegments;
   const [remote, membership, hasLastingTombstones, emptyRecords, isNextRecordCut, pageserverCommit] = await Promise.all(
     [
       mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
@@ -58,7 +57,7 @@ export async function gatherInput(
         ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
         : undefined,
       findCutRecord(observed, pageserver, unmovedMs, signal),
-      isProbed ? findPageserverCommit(observed, rescue.lsn, signal).catch(() => undefined) : undefined,
+      commitForRestore(observed, signal),
     ],
   );
   const given = pendingAnnotation(observed);
@@ -86,6 +85,13 @@ export async function gatherInput(
     ancestry: ancestryOf(observed),
     decision: given === undefined ? undefined : parseDecision(given),
   };
+}
+
+/** Finds `RescueInput.pageserverCommit`. */
+async function commitForRestore(observed: Observed, signal: AbortSignal) {
+  const { rescue } = observed;
+  if (rescue?.phase !== 'Probing' || !rescue.readsPartialSegments) return undefined;
+  return await findPageserverCommit(observed, rescue.lsn, signal).catch(() => undefined);
 }
 
 export function lastCommitOf(

@@ -67,14 +67,8 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'SetCommit':
       await clientOf(step.id).setCommit(timeline, step.lsn, signal);
       return rescue;
-    case 'CompareRemoteWal': {
-      const wal = { id: step.id, startLsn: LOWERED_START_LSN, endLsn: step.remoteLsn, segmentBytes: SEGMENT_BYTES };
-      await clientOf(step.id).setStart(timeline, LOWERED_START_LSN, signal);
-      const continuity = await compareRemoteWal(observed, wal, step.lsn, signal).finally(() =>
-        clientOf(step.id).setStart(timeline, step.lsn, signal),
-      );
-      return continuity === 'Yes' ? step.ifSame : step.otherwise;
-    }
+    case 'CompareRemoteWal':
+      return (await compareThroughSeed(observed, step, signal)) === 'Yes' ? step.ifSame : step.otherwise;
     case 'ResetStart':
       await clientOf(step.id).setStart(timeline, step.lsn, signal);
       return rescue;
@@ -108,6 +102,21 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
   };
   if (drops) await uploads.dropEmptyRecords(timeline, hasQuorum, signal);
   return rescue;
+}
+
+/** Lowers the seed's start for the comparison, because a safekeeper reads no WAL before it. */
+async function compareThroughSeed(
+  observed: Observed,
+  { id, lsn, remoteLsn }: Extract<Change, { kind: 'CompareRemoteWal' }>,
+  signal: AbortSignal,
+) {
+  const wal = { id, startLsn: LOWERED_START_LSN, endLsn: remoteLsn, segmentBytes: SEGMENT_BYTES };
+  await clientIn(observed, id).setStart(observed.timeline, LOWERED_START_LSN, signal);
+  try {
+    return await compareRemoteWal(observed, wal, lsn, signal);
+  } finally {
+    await clientIn(observed, id).setStart(observed.timeline, lsn, signal);
+  }
 }
 
 /**
