@@ -78,7 +78,7 @@ function callerOf(claims: unknown, log: Logger): Caller {
   if (parsed.data?.scope === 'safekeeperdata') return { kind: 'Safekeeper' };
   const tenantId = parseTenantId(parsed.data?.tenant_id ?? '');
   if (tenantId !== undefined) return { kind: 'Tenant', tenantId };
-  log.warn({ problem: 'its claims are not those of a safekeeper' }, 'a token is refused');
+  log.warn({ problem: "the token's claims are not valid for a safekeeper" }, 'a token is refused');
   throw tokenRefused();
 }
 

@@ -66,11 +66,14 @@ export function agentCommand(): Command {
     );
   return withExamples(addLimitOptions(addCredentialOptions(command)).action(serve), [
     ['safekeeper-operator agent --data-dir /data', 'for tools on this machine'],
-    ['safekeeper-operator agent --data-dir /data --id 3 --listen :7676', 'an empty directory, for its peers'],
+    [
+      'safekeeper-operator agent --data-dir /data --id 3 --listen :7676',
+      'serve an empty directory to other safekeepers',
+    ],
     [
       'safekeeper-operator agent --data-dir /data --listen :7676 --http-auth-public-key-path /keys ' +
         '--auth-token-path /token',
-      'with tokens, its own and those of its clients',
+      'require tokens from clients, and send one to other safekeepers',
     ],
   ]);
 }
@@ -79,7 +82,7 @@ function addLimitOptions(command: Command): Command {
   const { connectionsMax, requestBodyBytesMax } = limits;
   const { requestHeadersTimeoutMs, requestTimeoutMs, connectionIdleTimeoutMs } = limits;
   return command
-    .option('--max-connections <number>', 'connections at once', parseCount, connectionsMax)
+    .option('--max-connections <number>', 'most connections that may be open at once', parseCount, connectionsMax)
     .option('--max-body-bytes <number>', 'longest request body', parseCount, requestBodyBytesMax)
     .addOption(
       durationOption(
@@ -131,7 +134,7 @@ async function serve(flags: AgentFlags): Promise<void> {
     keepHeapSmall();
     log.info({ url: agent.url, safekeeper: agent.safekeeperId.toString() }, 'listening');
     if (tokens === undefined && !LOOPBACK.test(flags.listen.host))
-      log.warn('every client that reaches this agent may use it');
+      log.warn('no token is required, so every client that reaches this agent may use it');
     process.send?.({ kind: 'listening', url: agent.url });
     if (!stop.aborted) await once(stop, 'abort');
     log.info({ cause: String(stop.reason) }, 'stopping');

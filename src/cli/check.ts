@@ -48,7 +48,7 @@ export function checkCommand(program: string): Command {
       [`${program} check -A`, 'find safekeepers and what endangers them, also before anything is installed'],
       [`${program} check -n neon | kubectl apply -f -`, 'protect them'],
     ],
-    'Exit codes: 0 protected, only a first proof is outstanding, or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
+    'Exit codes: 0 protected (or only a first test of the restore container is outstanding), or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
   );
 }
 

@@ -52,7 +52,11 @@ async function writeFiles(directory: string, files: readonly CrdFile[]): Promise
     if (isReplaceable(file, present)) await writeFile(path, file.text).catch(fail);
     else if (files.includes(file))
       throw new Failure('NotWritten', `${path} has other content than this CRD: move it away`);
-    else print(process.stderr, `Warning: ${path} is yours, and stays as it is. Make sure that it lists the CRDs.\n`);
+    else
+      print(
+        process.stderr,
+        `Warning: ${path} has your own content, so it is left as it is. Make sure that it lists the CRDs.\n`,
+      );
   }
 }
 
@@ -61,7 +65,10 @@ export function crdsCommand(): Command {
   const command = new Command('crds')
     .description('print the CRDs')
     .option('--output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
-    .option('-o, --output <format>', 'json prints JSON; any other word is short for --output-dir, and yaml also prints')
+    .option(
+      '-o, --output <format>',
+      'json prints JSON; any other word names a directory, like --output-dir; yaml names one and also prints',
+    )
     .action(async (flags: { outputDir?: string; output?: string }) => {
       const isFormat = flags.output === 'yaml' || flags.output === 'json';
       if (flags.outputDir !== undefined && flags.output !== undefined && flags.output !== 'yaml')

@@ -83,7 +83,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
 export function installCommand(): Command {
   const command = new Command('install')
     .description('put a timeline from a tar file into a data directory, if the peers show that it is safe')
-    .argument('<file>', `tar file of snapshot; ${PIPE} reads standard input`)
+    .argument('<file>', `tar file that the command snapshot has written; ${PIPE} reads standard input`)
     .requiredOption('--data-dir <directory>', 'data directory of a safekeeper that is not running')
     .option('--peer <url...>', 'the other safekeepers: repeated, or separated by commas', collectUrls, [])
     .option(
@@ -112,7 +112,7 @@ const EXAMPLES: readonly Example[] = [
   [
     'safekeeper-operator install timeline.tar --data-dir /data --peer http://safekeeper-1:7676 --peer ' +
       'http://safekeeper-2:7676',
-    'install a file of snapshot for the safekeeper of /data',
+    'install a snapshot file in the data directory /data',
   ],
 ];
 const EXIT_CODES = 'Exit codes: 0 installed, 1 failed, 2 bad usage or no data directory, 3 refused for safety.';

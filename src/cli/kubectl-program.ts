@@ -12,7 +12,7 @@ const NAME = 'kubectl safekeepers';
 export function kubectlProgram(): Command {
   const status = addStatusOptions(new Command('status'), { program: NAME, commands: [] });
   const groups = {
-    'See how it is:': [status, checkCommand(NAME), inspectPodCommand(NAME), reportCommand(NAME)],
+    'See the state:': [status, checkCommand(NAME), inspectPodCommand(NAME), reportCommand(NAME)],
     'Decide on recoveries:': [
       approveCommand(NAME),
       rescueCommand(NAME),
@@ -31,6 +31,6 @@ export function kubectlProgram(): Command {
   for (const command of commands) program.addCommand(command);
   return program.addHelpText(
     'after',
-    '\nA timeline that is called like a command is shown by type and name: skt/approve.',
+    '\nTo show a timeline that has the name of a command, give its type too: skt/approve.',
   );
 }

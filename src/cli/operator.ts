@@ -85,7 +85,7 @@ export function operatorCommand(): Command {
     .addOption(
       new Option(
         '--status-page [clients]',
-        'also serve the state of all clusters and timelines there, at /, without a login; local serves only this machine or pod, where kubectl port-forward arrives',
+        'also serve a status page at / of --health-listen, without a login; with local, only to clients on this machine or pod, which includes kubectl port-forward',
       )
         .choices(['all', 'local'])
         .preset('all'),
@@ -95,7 +95,7 @@ export function operatorCommand(): Command {
       'in a pod: serve the webhook that adds restore to pods; the name of its Service, Secret and configuration',
       parseServiceName,
     )
-    .addOption(listenOption('--webhook-listen', 'where to serve it; its Service has the same port', ':9443'))
+    .addOption(listenOption('--webhook-listen', 'where to serve the webhook; its Service has the same port', ':9443'))
     .option('--allow-link-local', 'connect to safekeepers at link-local addresses too (169.254.0.0/16, fe80::/10)')
     .addOption(
       new Option('--log-level <level>', 'lowest level of log lines on standard error')

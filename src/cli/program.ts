@@ -10,7 +10,7 @@ const NAME = 'safekeeper-operator';
 
 /** Each command is loaded on demand, because most need only a small part of the program. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Command>>>>> = {
-  'See how it is:': {
+  'See the state:': {
     status: async () => (await import('./status.ts')).statusCommand(),
     check: async () => (await import('./check.ts')).checkCommand(NAME),
     report: async () => (await import('./report.ts')).reportCommand(NAME),

@@ -155,7 +155,7 @@ async function run(id: TenantTimelineId, flags: SnapshotFlags, signal: AbortSign
       await using storage = openRemoteStorage(location, randomName);
       return await passRemote(storage, id, flags.since, (source) => pass(source, sink), signal);
     }
-    if (flags.since !== undefined) throw badUsage('--since belongs to a snapshot from remote storage');
+    if (flags.since !== undefined) throw badUsage('--since can be used only for a snapshot from remote storage');
     if (url !== undefined) {
       const client = new PeerClient({ http, url });
       return await pass(await requestSnapshot(client, id, flags.for, { memory, log }, signal), sink);

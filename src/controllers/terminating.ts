@@ -26,6 +26,6 @@ export function judgeTerminating(
   const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
   const result =
     kind === TIMELINE_NAMES.kind ? 'the operator no longer uses this object' : 'nothing is restored any more';
-  const message = `deletion began at ${formatTimestamp(sinceMs)}${holder}: ${result}.`;
+  const message = `the deletion of this object began at ${formatTimestamp(sinceMs)}${holder}: ${result}.`;
   return { kind: 'Held', message };
 }

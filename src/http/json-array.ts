@@ -70,7 +70,7 @@ class ArrayScanner {
         this.depth++;
       } else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) {
         this.depth--;
-        if (this.depth < 0) throw invalid('it closes more than it opens');
+        if (this.depth < 0) throw invalid('it has more closing brackets than opening ones');
         if (this.depth === 0) this.hasEnded = true;
       } else if (byte === COMMA && this.depth === 1) {
         cut = at;

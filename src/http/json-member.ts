@@ -76,7 +76,7 @@ class MemberScanner {
 
   private close(): void {
     this.depth--;
-    if (this.depth < 0) throw invalid('it closes more than it opens');
+    if (this.depth < 0) throw invalid('it has more closing brackets than opening ones');
     if (this.depth === 0) this.hasEnded = true;
   }
 }

@@ -59,7 +59,7 @@ function explainOfDirectory(finding: DirectoryFinding): string {
     case 'SafekeeperIdInvalid':
       return 'safekeeper.id does not hold a number: no safekeeper starts on this directory. Write its id, decimal digits without a line feed.';
     case 'LeftoverTemp':
-      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. Nothing refers to it, but no safekeeper removes it: restore does, before the safekeeper starts, or remove it while none runs.`;
+      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. No safekeeper uses or removes it. restore removes it before the safekeeper starts, or you can while no safekeeper runs.`;
     case 'Quarantined':
       return `${finding.path} was moved away. Only its term is still read, when its timeline is restored; remove it once all replicas of that timeline are healthy.`;
     case 'ForeignEntry':
@@ -75,7 +75,7 @@ function explainOfDirectory(finding: DirectoryFinding): string {
     case 'Unreadable':
       return `${finding.path} cannot be read: ${finding.problem}. Its content is unknown; check its permissions and the disk.`;
     case 'MoreFindings':
-      return `There is more of this kind: ${finding.count} findings, ${finding.problemCount} of them problems.`;
+      return `Not shown: ${finding.count} more findings of this kind, ${finding.problemCount} of them problems.`;
     default:
       return assertNever(finding);
   }
@@ -147,7 +147,7 @@ function explainOfControlFile(finding: ControlFileFinding): string {
     case 'ControlFilePartial':
       return 'safekeeper.control.partial is left from an interrupted write. safekeeper.control is valid; the next write replaces the partial file.';
     case 'IdsDiffer':
-      return `The control file is of timeline ${formatTenantTimelineId(finding.stated)}, but the directory has the name of another one, so it is not loaded. It was copied or renamed; move it to quarantine/, or back to its own name.`;
+      return `The control file belongs to timeline ${formatTenantTimelineId(finding.stated)}, but the directory has the name of another one, so it is not loaded. It was copied or renamed; move it to quarantine/, or back to its own name.`;
     case 'TermHistoryInvalid':
       return `The term history is impossible: ${finding.problem}. Elections depend on it, so this replica may win one that it must lose.`;
     case 'UploadMissing':
@@ -196,7 +196,7 @@ function explainOfSegments(finding: SegmentFinding): string {
     case 'SegmentBehindEnd':
       return `The WAL ends at ${formatLsn(finding.endLsn)}, before ${nameSegments(finding.segments)}: either its end is damaged, or a crash lost what had not been synced. ${ASK_PEERS}`;
     case 'SegmentsApart':
-      return `Before a gap there is still ${nameSegments(finding.segments)}, which is no longer needed: a removal was interrupted. The next one removes it, too.`;
+      return `Old WAL that is no longer needed is still there, before a gap (${nameSegments(finding.segments)}): a removal of WAL was interrupted. The next removal deletes it.`;
     case 'SegmentsOffloaded':
       return `The timeline is offloaded, but there is still ${nameSegments(finding.segments)}: its safekeeper runs without --delete-offloaded-wal, or was interrupted. It only takes space.`;
     case 'PartialNotLast':

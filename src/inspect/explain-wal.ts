@@ -22,7 +22,7 @@ export function explainOfWal(finding: WalFinding): string {
     case 'WalDamaged':
       return `${describeDamage(finding)}: WAL that was acknowledged as committed is unreadable here, and readers of this copy stop there.`;
     case 'WalUnread':
-      return `From ${formatLsn(finding.fromLsn)} to ${formatLsn(finding.toLsn)} nothing was read, because too much before it is broken.`;
+      return `From ${formatLsn(finding.fromLsn)} to ${formatLsn(finding.toLsn)} the WAL was not checked, because too much of the WAL before it is damaged.`;
     case 'WalOdd':
       return `${describeDamage(finding)}: the disk does not return what was written.`;
     case 'CommitInsideRecord':
@@ -30,7 +30,7 @@ export function explainOfWal(finding: WalFinding): string {
     case 'WalBehindEnd':
       return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything after the end will be overwritten. ${ASK_PEERS}`;
     case 'PostgresVersionUnknown':
-      return `The WAL of pg_version ${finding.pgVersion} is not known (Postgres ${POSTGRES_VERSIONS} is): neither its end nor its content can be checked.`;
+      return `This program knows the WAL format of Postgres ${POSTGRES_VERSIONS}, but not that of pg_version ${finding.pgVersion}: neither the end nor the content of the WAL can be checked.`;
     default:
       return assertNever(finding);
   }

@@ -45,5 +45,7 @@ function termHistoryProblem({ term, termHistory }: ControlFile): string | undefi
     }
   }
   const last = termHistory.at(-1);
-  return last !== undefined && last.term > term ? `it goes up to term ${last.term}, the term is ${term}` : undefined;
+  return last !== undefined && last.term > term
+    ? `it goes up to term ${last.term}, but the replica's term is ${term}`
+    : undefined;
 }

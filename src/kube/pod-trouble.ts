@@ -22,7 +22,10 @@ export function podTrouble({ status }: Pod): PodTrouble | undefined {
   // Init containers run one after another.
   const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
   if (current?.state?.running !== undefined)
-    return { problem: `the container ${current.name} runs first: see its log`, isInitializing: true };
+    return {
+      problem: `the container ${current.name} is still running, and the later containers wait for it: see its log`,
+      isInitializing: true,
+    };
   return {
     problem: containerTrouble(current === undefined || current.state?.terminated?.exitCode === 0 ? stopped : current),
   };

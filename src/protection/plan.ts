@@ -143,10 +143,10 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);
   if (lasting.length === blockers.length) return lasting;
-  const message = 'it is not known that the others can spare it';
+  const message = 'the timelines may still need this safekeeper';
   const disk = {
     reason: 'DiskNeeded',
-    message: `its data would be deleted with it, and ${message}`,
+    message: `its data would be deleted with the pod, and ${message}`,
     isPassing: true,
   } as const;
   const isDiskNeeded = blockers.some(({ reason }) => reason === disk.reason);

@@ -58,7 +58,10 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
     return true;
   } catch (error) {
     if (!(error instanceof KubeApiError && [404, 409, 429].includes(error.code))) throw error;
-    log.info({ cluster: keyOf(round.object), pod: pod.metadata.name, detail: error.message }, 'Pod not replaced yet');
+    log.info(
+      { cluster: keyOf(round.object), pod: pod.metadata.name, detail: error.message },
+      'The API server has refused to remove a pod for now',
+    );
     return false;
   }
 }

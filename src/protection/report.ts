@@ -25,7 +25,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
   ProveRestore: 'so that its restore container shows that it reaches its peers',
-  RemoveRestore: 'so that it starts without the restore container, which keeps it from coming back',
+  RemoveRestore: 'so that it starts without the restore container, which has kept it from starting',
   [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
 };
 
@@ -110,7 +110,7 @@ export class Reporter {
     for (const { safekeeper, cause, result, until } of repairs.backoffs ?? []) {
       const isNews = before.backoffs?.find((each) => each.safekeeper === safekeeper)?.result !== result;
       if (!isNews || result === undefined || result === 'Succeeded') continue;
-      const next = until === undefined ? 'It is not repeated.' : `The next one is at ${until}.`;
+      const next = until === undefined ? 'The operator does not restart it again.' : `The next restart is at ${until}.`;
       const message = `The restart of safekeeper ${safekeeper} has not repaired it (${cause}). ${next}`;
       this.tell(
         round,

@@ -127,6 +127,6 @@ function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | unde
   // `restore` serves no TLS, so expect a response from it only if the cluster uses plain HTTP.
   const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
   const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
-  if (running !== undefined) return isSilent ? 'it neither ended nor responded' : undefined;
+  if (running !== undefined) return isSilent ? 'the container neither ended nor responded' : undefined;
   return waiting?.reason?.endsWith('Error') === true ? (waiting.message ?? waiting.reason) : undefined;
 }

@@ -54,7 +54,9 @@ export function toOwnDecision(
     const message = `Safekeeper ${ownId} is not among the timeline's members (${members.all.join(', ')})`;
     const unheard = describeUnheard(peers, observation);
     if (unheard.length === 0) return { kind: 'NotMember', message: `${message}.` };
-    return waitForWitnesses(`${message}, unless an unreachable peer knows newer ones: ${unheard.join('; ')}.`);
+    return waitForWitnesses(
+      `${message}, unless an unreachable peer knows a newer list of members: ${unheard.join('; ')}.`,
+    );
   }
   switch (plan.kind) {
     case 'Pull':
@@ -132,7 +134,7 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
     unnamed.length === 1
       ? [`Safekeeper ${unnamed[0]} is a member`, 'it']
       : [`Safekeepers ${unnamed.join(', ')} are members`, 'them'];
-  return `${who} but not among the peers, and too few are left without ${them}. Name ${them} with --peer.`;
+  return `${who} but not among the peers, and too few members are left without ${them}. Name ${them} with --peer.`;
 }
 
 /** Explains a refusal to the user of a command, who has no object to annotate or delete. */
@@ -149,10 +151,10 @@ function explainRefusal(
     case 'AllReplicasLost':
       return `No member has this timeline any more. ${rescue}`;
     case 'TimelineDeleted':
-      return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
+      return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. If the deletion was not intended, see docs/runbooks/troubleshooting.md#timelinedeleted.';
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
-      return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members. Timelines with different members need a run each.';
+      return "The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Timelines with different members need a run each.";
     case 'BranchInDoubt':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':

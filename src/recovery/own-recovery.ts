@@ -151,10 +151,12 @@ export class OwnRecovery {
     this.judged = planned.members === undefined ? [] : planned.replicas;
     if (planned.missed !== undefined) await this.engine.deliver(planned.missed, signal);
     if (planned.plan.kind === 'Inspect')
-      return this.limit(waitForWitnesses('Waiting for safekeepers that do not report what is on their disks.'));
+      return this.limit(
+        waitForWitnesses('Waiting for safekeepers that have not reported the state of their disks yet.'),
+      );
     const problem = planned.plan.kind === 'Wait' ? await this.probe(planned.plan.probes ?? [], signal) : undefined;
     if (problem !== undefined)
-      return this.limit(waitForWitnesses(`Whether the compute lives cannot be tested: ${problem}.`));
+      return this.limit(waitForWitnesses(`Cannot test whether the compute is still running: ${problem}.`));
     const decision = toOwnDecision(planned, observation, this.options);
     // The wait is over. A copy may take longer than any wait, and must not use up the time of the next one.
     if (decision.kind === 'Act') this.waitingSinceMs = undefined;

@@ -25,7 +25,9 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
   const service = endpoint ?? `https://${account}.blob.core.windows.net`;
   const key = process.env['AZURE_STORAGE_ACCESS_KEY'];
   if (!isSet(key) && service.startsWith('http:'))
-    throw new Error('AZURE_STORAGE_ACCESS_KEY is not set, and identities need an https endpoint');
+    throw new Error(
+      'AZURE_STORAGE_ACCESS_KEY is not set, and Azure identities can be used only with an https endpoint',
+    );
   const http = new AzureHttp();
   const credential = isSet(key)
     ? new StorageSharedKeyCredential(account, key)

@@ -14,7 +14,11 @@ interface Entry extends Debt {
 }
 
 const SEAL_CONCURRENCY = 16;
-const NOT_TRIED = { refusal: undefined, others: [], why: 'It was not restored before the start.' };
+const NOT_TRIED = {
+  refusal: undefined,
+  others: [],
+  why: 'The replica was not restored before the safekeeper started.',
+};
 
 /** The timelines that a safekeeper owes, from the moment they are heard of until they are complete. It outlives each run. */
 export class Debts {

@@ -84,7 +84,10 @@ export async function takeFirstLook(given: Options, signal: AbortSignal): Promis
     const to = await own.setAside(id);
     const { tenantId: tenant, timelineId: timeline } = id;
     const members = [...placement.members, ...(placement.newMembers ?? [])].join(', ');
-    log.warn({ tenant, timeline, members, to }, 'the timeline has moved to other safekeepers: old replica set aside');
+    log.warn(
+      { tenant, timeline, members, to },
+      'the timeline has moved to other safekeepers, so its old replica was moved to quarantine',
+    );
   }
   const missing = await findMissing(options, ids, reports);
   return { departedCount: departures.length, onDisk: ids, heardUrls, positions: reports, missing };
@@ -191,7 +194,10 @@ async function readPeers(
   await Promise.all([asking, enough]);
   signal.throwIfAborted();
   if (unheard.length > 0)
-    log.info({ unheard }, 'not all peers say whether the timelines on this disk still belong here');
+    log.info(
+      { unheard },
+      'some peers have not responded, so it is not certain that the timelines on this disk still belong here',
+    );
   return { reports, heardUrls };
 }
 
@@ -256,7 +262,10 @@ async function askController(
     });
   } catch (error) {
     signal.throwIfAborted();
-    log.warn({ problem: describeError(error) }, 'the storage controller does not say where all timelines belong');
+    log.warn(
+      { problem: describeError(error) },
+      'could not ask the storage controller which safekeepers each timeline belongs to',
+    );
   }
 }
 

@@ -89,7 +89,8 @@ async function checkUsedDisk(
   changes = 0,
 ): Promise<RestoreResult> {
   const { plan, roster } = await awaitPlan(options, true, signal);
-  if (plan.kind !== 'Restore') options.log.warn({ why: plan.why }, 'the disk is checked without its peers');
+  if (plan.kind !== 'Restore')
+    options.log.warn({ why: plan.why }, 'restore checks the disk without asking the other safekeepers');
   const placement = await place(options, roster);
   const alone = { options: { ...placement.options, peerUrls: [], repair: [] }, connection: undefined };
   const hasSeeds = roster?.acceptedLosses?.some(({ seed }) => seed !== undefined) === true;
@@ -123,7 +124,7 @@ async function awaitPlan(options: Options, isUsed: boolean, stop: AbortSignal) {
         ? { kind: 'Restore' }
         : await decide(options, roster, { isUsed, waitedMs }, stop);
     if (plan.kind !== 'Wait') return { plan, roster };
-    if (order.isGiven) return { plan: { kind: 'Start', why: 'a user has ordered it' } as const, roster };
+    if (order.isGiven) return { plan: { kind: 'Start', why: 'a user has ordered the start' } as const, roster };
     if (waitedMs >= timeoutMs) throw new Failure('DeadlineExceeded', `${plan.why}. To start anyway: ${startCommand}`);
     waitsFor = [plan.why];
     await clock.sleep(2 * POLL_MS, stop);

@@ -74,7 +74,7 @@ export async function installArchive(
     const confirmed = await options.recovery.confirm(decision.intent, signal);
     if (confirmed.kind === 'Confirmed') return await conclude(map, staged, confirmed, options, signal);
     const delayMs = replanDelayMs(++discarded);
-    if (delayMs === undefined) return refused(`The peers keep changing: ${confirmed.message}.`);
+    if (delayMs === undefined) return refused(`The state of the peers keeps changing: ${confirmed.message}.`);
     options.onWait(`reading the peers again: ${confirmed.message}`);
     await options.clock.sleep(delayMs, signal);
   }

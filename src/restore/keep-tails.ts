@@ -38,7 +38,10 @@ export async function keepTails(
       if (tail.state === 'Contradicted') log.warn({ ...fieldsOf(tail), to }, CONTRADICTED);
       return [];
     } catch (error) {
-      log.warn({ ...fieldsOf(tail), problem: describeError(error) }, 'the end of the WAL has no copy');
+      log.warn(
+        { ...fieldsOf(tail), problem: describeError(error) },
+        "could not copy the end of the replica's WAL to quarantine, and a compute may truncate it",
+      );
       return [tail];
     }
   }).then((all) => all.flat());
@@ -51,7 +54,7 @@ export async function keepTails(
   return uncopied.flatMap(({ id, state }) => (state === 'Contradicted' ? id : []));
 }
 
-const CONTRADICTED = 'a peer has other WAL in place of the end of this replica: that end is copied to quarantine';
+const CONTRADICTED = "the end of this replica's WAL differs from a peer's WAL, so that end is copied to quarantine";
 
 async function judge({ http }: Options, tails: readonly Tail[], peerUrls: readonly string[], signal: AbortSignal) {
   if (tails.length === 0) return [];
@@ -72,7 +75,10 @@ async function settle({ own, log }: Options, spare: Spare, signal: AbortSignal):
   try {
     if (replica !== undefined && contains(replica, spare.status)) return await spare.remove();
     const to = await spare.keep();
-    log.warn({ ...fieldsOf(spare), to }, 'the replica has lost WAL since an earlier start: its copy stays');
+    log.warn(
+      { ...fieldsOf(spare), to },
+      'the replica has lost WAL since an earlier start, so the copy of that WAL stays in quarantine',
+    );
   } catch (error) {
     log.warn({ ...fieldsOf(spare), problem: describeError(error) }, 'cannot tidy up the quarantine');
   }

@@ -92,7 +92,7 @@ export async function answerAt(
   if (protocol === 'https:' && address.tls === undefined) {
     log.warn(
       { url: address.url },
-      'peers that wait for this disk get no response: that needs --tls-cert and --tls-key',
+      'restore cannot respond to peers that wait for this safekeeper: an https address needs --tls-cert and --tls-key',
     );
     return undefined;
   }
@@ -101,7 +101,10 @@ export async function answerAt(
   try {
     return await listen(listener, { ...options, host });
   } catch (error) {
-    log.warn({ url: address.url, problem: describeError(error) }, 'peers that wait for this disk get no response');
+    log.warn(
+      { url: address.url, problem: describeError(error) },
+      "restore cannot listen on this safekeeper's address, so peers that wait for it get no response",
+    );
     return undefined;
   }
 }

@@ -24,7 +24,7 @@ export interface RecordCheckOptions {
 /** What `inspect --deep` finds in a replica, as far as there is time. Throws errors of reading its WAL. */
 export async function inspectInTime(options: RecordCheckOptions): Promise<readonly TimelineFinding[]> {
   const { id, files, directory, safekeeperId, buffers, hasTime, signal } = options;
-  const timeIsUp = new Failure('DeadlineExceeded', 'the time for the check is over');
+  const timeIsUp = new Failure('DeadlineExceeded', 'the check of the WAL records has run out of time');
   const source: WalSource = {
     open: async (name) => {
       if (await hasTime()) return await options.source.open(name);

@@ -107,7 +107,8 @@ async function readLastSegment(storage: RemoteStorage, objects: UploadedObjects,
   for (let position = 0; position < end; position += PIECE_BYTES) {
     const sizeBytes = Math.min(PIECE_BYTES, end - position);
     const piece = await objects.read(segment, position, sizeBytes);
-    if (piece.length !== sizeBytes) throw remoteStorageFailed(storage, `the upload of ${name} has shrunk`, undefined);
+    if (piece.length !== sizeBytes)
+      throw remoteStorageFailed(storage, `${name} in remote storage has become shorter`, undefined);
     bytes.set(piece, position);
   }
   return { name, bytes };

@@ -55,7 +55,7 @@ export class ReplicaCheck {
     return {
       reason: 'ReplicaHollow',
       state: 'Unfit',
-      problem: `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it had more`,
+      problem: `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it once had more WAL`,
     };
   }
 
@@ -69,7 +69,7 @@ export class ReplicaCheck {
     if (corruption !== undefined) return `the control file is corrupt: ${corruption}`;
     const controlFile = decodeControlFile(bytes);
     const owner = formatTenantTimelineId(controlFile);
-    return owner === formatTenantTimelineId(id) ? controlFile : `the control file is of timeline ${owner}`;
+    return owner === formatTenantTimelineId(id) ? controlFile : `the control file belongs to timeline ${owner}`;
   }
 
   private async probe(controlFile: ControlFile, depth: 'Ends' | 'Segments'): Promise<string | undefined> {

@@ -95,7 +95,10 @@ async function prepareStart(start: Start, look: FirstLook, circumstances: Circum
   const { own, debts, log } = start;
   const staying = look.onDisk.filter((id) => debts.stays(id, circumstances));
   for (const id of staying.length === 0 ? [] : await keepTails(start, staying, look.heardUrls, signal))
-    debts.condemn(id, 'A compute would truncate its WAL, of which no copy could be made.');
+    debts.condemn(
+      id,
+      "A compute would truncate the end of this replica's WAL, and that end could not be copied to quarantine.",
+    );
   return await debts.seal(own, circumstances, log);
 }
 
@@ -225,7 +228,7 @@ function requireItself(declared: readonly SafekeeperId[] | undefined, ownId: Saf
   const all = [...declared, ownId].sort((a, b) => (a < b ? -1 : 1)).join(',');
   throw new Failure(
     'BadUsage',
-    `--members ${declared.join(',')} lacks this safekeeper: if all of them are members, write --members ${all}`,
+    `--members ${declared.join(',')} does not name this safekeeper. If it is a member too, write --members ${all}`,
     { retry: 'never' },
   );
 }

@@ -110,7 +110,7 @@ export class Run {
       deadline.cancel(asError(error));
     }
     isOver = true;
-    scan.cancel(new Failure('Stopped', 'everything has ended'));
+    scan.cancel(new Failure('Stopped', 'all restores have ended'));
     await scanning;
     for (const task of this.open) await task[Symbol.asyncDispose]();
     this.options.onFailure?.(debts.failure(stopped));

@@ -132,7 +132,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     pull: pullFrom,
     copyAhead: copyCommitted,
     plant: (map, id, seed, lastSegment) =>
-      explainDiskFailures('the seed of a rescue cannot be written', async () => {
+      explainDiskFailures('the new, empty replica for a rescue cannot be written', async () => {
         const settings = { ...seedSettings(seed).server, ...seedSettings(seed), term: writerOf(seed), lastSegment };
         const create = () => createTimeline(map, { ...id, ...settings });
         if ((await files.status(directoryOf(id))) !== undefined) return await replaceReplica(map, id, create);
@@ -151,7 +151,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
         else await replaceDirectory(files, dataDirectory, id, clock.wallTimeMs(), write);
       }),
     unseal: (id) =>
-      explainDiskFailures('a seal cannot be lifted', async () => {
+      explainDiskFailures('the seal of a replica cannot be removed', async () => {
         if (!(await isSeal(files, directoryOf(id)))) return;
         await files.remove(directoryOf(id));
         await files.syncDirectory(dirname(directoryOf(id)));

@@ -42,7 +42,7 @@ export function startTextfile({ path, files, tally, transfers, clock, log }: Tex
     try {
       await writeFileDurably(files, resolve(path), Buffer.from(await registry.metrics()));
     } catch (error) {
-      log.warn({ path, problem: describeError(error) }, 'metrics not written');
+      log.warn({ path, problem: describeError(error) }, 'the metrics file cannot be written');
     }
   };
   // One write at a time, because two would share one partial file.

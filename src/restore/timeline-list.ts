@@ -87,7 +87,7 @@ function skip(line: string, place: string, commentIdsMax = 1): [] {
     throw badUsage(`${place}: must be ${LINE_FORM}, or a row under the column titles tenant_id and timeline_id`);
   }
   if (countIds(line) <= commentIdsMax) return [];
-  throw badUsage(`${place}: begins with # but holds ids: remove the # to include the timeline, or else the line`);
+  throw badUsage(`${place}: begins with # but holds ids: remove the # to include the timeline, or delete the line`);
 }
 
 /** The last line with both titles before the first row. A caption may stand above it. */

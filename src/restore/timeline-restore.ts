@@ -136,7 +136,7 @@ export class TimelineRestore implements AsyncDisposable {
     if (!(await setAside.putBack(map, minLsn(setAside.status.flushLsn, baseline.endLsn)))) return undefined;
     log.warn(
       { tenant: id.tenantId, timeline: id.timelineId },
-      'an outdated replica has the most that is left: it is put back',
+      'an outdated replica is put back from quarantine, because no other replica has more WAL',
     );
     return ended({ kind: 'Restored', ...PLANTED, flushLsn: setAside.status.flushLsn });
   }
@@ -161,7 +161,10 @@ export class TimelineRestore implements AsyncDisposable {
     if (objection?.isFinal === false)
       return this.waitForAnswers(`The rescue waits: ${objection.message}.`, SEED_PATIENCE);
     if (objection !== undefined) {
-      log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
+      log.info(
+        { tenant: id.tenantId, timeline: id.timelineId, problem: objection.message },
+        "the rescue's new, empty replica is not created",
+      );
       return undefined;
     }
     return ended(await this.probeAndPlant(seed, told.positions().baseline, signal));
@@ -194,7 +197,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, replaceHollow } = this.context;
     const unloaded = map.unloaded.find(({ id }) => formatTenantTimelineId(id) === formatTenantTimelineId(this.known));
     if (unloaded !== undefined) {
-      const message = `It is on the disk but cannot be loaded (${unloaded.problem}). Nothing overwrites it. Inspect that directory and move it to quarantine/.`;
+      const message = `The replica is on the disk but cannot be loaded (${unloaded.problem}). It is never overwritten. Inspect its directory and move it to quarantine/.`;
       return ended({ kind: 'Refused', reason: 'ReplicaCorrupt', message });
     }
     const present = this.present();
@@ -215,7 +218,7 @@ export class TimelineRestore implements AsyncDisposable {
       return this.refuse({
         kind: 'Refused',
         reason: 'TimelineDeleted',
-        message: 'The operator has seen its deletion.',
+        message: 'The operator has seen that the timeline was deleted.',
       });
     switch (decision.kind) {
       case 'NotMember':
@@ -241,7 +244,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, peers, told, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
-      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
+      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If restore is running there too, that safekeeper has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
     const { observation } = this.recovery;
@@ -252,7 +255,10 @@ export class TimelineRestore implements AsyncDisposable {
     )
       return ended(outcome);
     if (this.known.isNamed) return { kind: 'Ended', outcome, isOwed: false };
-    log.warn({ tenant: this.known.tenantId, timeline: this.known.timelineId }, 'deleted timeline is not restored');
+    log.warn(
+      { tenant: this.known.tenantId, timeline: this.known.timelineId },
+      'the timeline was deleted, so it is not restored',
+    );
     return ended({ kind: 'NotOurs' });
   }
 
@@ -268,7 +274,7 @@ export class TimelineRestore implements AsyncDisposable {
   ): Promise<{ readonly reason: string; readonly message: string } | undefined> {
     const { map } = this.context;
     if ((await map.files.status(present.directory)) === undefined) {
-      const message = 'Its directory was moved away meanwhile: the next run restores it.';
+      const message = "The timeline's directory was moved away while restore ran. The next run restores it.";
       return { reason: 'ReplicaDamaged', message };
     }
     const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
@@ -281,11 +287,12 @@ export class TimelineRestore implements AsyncDisposable {
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)
           : ({ kind: 'Hollow', message: outdated } as const);
       if (hollow.kind === 'Hollow') {
-        const message = `It is hollow: ${hollow.message}; --replace-hollow moves it to quarantine and restores it.`;
+        const message = `The replica is hollow (it lacks WAL that it once had): ${hollow.message}; --replace-hollow moves it to quarantine and restores it.`;
         return { reason: 'ReplicaHollow', message };
       }
       if (hollow.kind === 'Unknown') {
-        const message = 'It is there, but may be hollow: the peers that could tell are unreachable.';
+        const message =
+          'The replica is there, but may lack WAL that it once had: the peers that could tell are unreachable.';
         return { reason: 'WaitingForWitnesses', message };
       }
     }
@@ -364,7 +371,7 @@ export class TimelineRestore implements AsyncDisposable {
       signal.throwIfAborted();
       if (error instanceof Failure && DISK_REASONS.has(error.reason)) throw error;
       const fields = { tenant: id.tenantId, timeline: id.timelineId, problem: describeError(error) };
-      log.warn(fields, 'committed WAL could not be copied before the fence; all WAL is copied after it');
+      log.warn(fields, 'committed WAL could not be copied in advance, so all WAL is copied after the term was raised');
     }
   }
 
@@ -406,7 +413,11 @@ export class TimelineRestore implements AsyncDisposable {
   private discard(message: string): Step {
     const delayMs = replanDelayMs(++this.discarded);
     if (delayMs !== undefined) return this.later(delayMs, 'WaitingForWitnesses', message);
-    return ended({ kind: 'Failed', reason: 'RecoveryKeepsFailing', message: `The members keep changing: ${message}.` });
+    return ended({
+      kind: 'Failed',
+      reason: 'RecoveryKeepsFailing',
+      message: `The state of the members keeps changing: ${message}.`,
+    });
   }
 
   /** Failures that may pass are retried with growing pauses. */

@@ -73,7 +73,11 @@ describe('an outdated container', () => {
   test.each<[string, RegExp, Pod[], Pod?]>([
     ['was injected', /webhook/, podsAfter(REPORT), pod(1)],
     ['has been patched already', /Create the pods again/, podsAfter(REPORT), podsAfter(REPORT, { image: IMAGE })[0]!],
-    ["runs in the user's own image", /Give it the program/, podsAfter(REPORT, { image: 'own', command: ['/run'] })],
+    [
+      "runs in the user's own image",
+      /Update that container to the program/,
+      podsAfter(REPORT, { image: 'own', command: ['/run'] }),
+    ],
   ])('that %s is named without a patch', async (_, remedy, pods, template) => {
     expect(await describeOutdated(patching(pods, template))).toEqual([expect.stringMatching(remedy)]);
   });

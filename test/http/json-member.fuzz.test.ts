@@ -51,7 +51,7 @@ test.each([
   ['{}', 'does not end'],
   [`{"other": {"${NAME}": 1}}`, 'does not end'],
   [`[{"${NAME}": 1}]`, 'not an object'],
-  [`{"${NAME}": 1}}`, 'closes more'],
+  [`{"${NAME}": 1}}`, 'more closing brackets'],
   [`{"${NAME}": 1}{}`, 'not an object'],
   ['', 'does not end'],
 ])('%s is refused', async (text, problem) => {

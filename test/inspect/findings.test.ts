@@ -108,7 +108,7 @@ const DAMAGES: readonly Damage[] = [
     name: 'a term history beyond the term',
     change: (file) => ({ ...file, term: term(0n) }),
     damage: nothing,
-    expected: { kind: 'TermHistoryInvalid', problem: 'it goes up to term 1, the term is 0' },
+    expected: { kind: 'TermHistoryInvalid', problem: "it goes up to term 1, but the replica's term is 0" },
   },
   {
     name: 'a gap',

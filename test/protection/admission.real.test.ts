@@ -178,7 +178,7 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await poll(findings).toContain('PodRefused');
     await demand('masters', "'system:masters' in request.userInfo.groups");
     await kubectl('delete validatingadmissionpolicybinding nobody');
-    await poll(messages).toContain('may not try the next pod');
+    await poll(messages).toContain('is not allowed to try the next pod');
     await poll(findings).not.toContain('Refused');
     // Times of creation are whole seconds.
     const since = await kubectl('get skc neon -o jsonpath={.status.internal.refusedDryRun.since}');

@@ -40,7 +40,11 @@ describe('a safekeeper may not go', () => {
     ],
     ['another pod has not been read', [first, second, pod(3, { labels, metadata: { uid: 'new' } })], 'no ready pod'],
     ["another pod's container was restarted since", [first, second, restarted], 'no ready pod'],
-    ['another pod is not verified', [first, second, pod(3)], 'has not shown all its replicas'],
+    [
+      'another pod is not verified',
+      [first, second, pod(3)],
+      'has not been seen with all its replicas since it started',
+    ],
   ])('while %s', (_, pods, why) => {
     expect(objectionTo(withPods(pods), first)).toContain(why);
   });

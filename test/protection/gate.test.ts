@@ -65,7 +65,7 @@ test('advice names a pod that may go, or what has to happen first', () => {
   expect(advice(view, 3)).toBe('Restart one: `kubectl safekeepers repair 2 -n neon --cluster main`.');
   expect(advice(view, 1)).toMatch(/^Pod sk-0 must not be restarted, .* `kubectl uncordon node-1`\.$/);
   expect(advice(withoutVolume, 3)).toMatch(
-    /^Pod sk-0 must not be restarted, because its data would be deleted with it/,
+    /^Pod sk-0 must not be restarted, because its data would be deleted with the pod/,
   );
 });
 

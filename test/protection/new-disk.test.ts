@@ -164,16 +164,16 @@ describe('the decision', () => {
 
   const dangers: Array<[string, Changes]> = [
     ['still runs on node node-3', { outage: { ...OUTAGE, silentSince: undefined, signOfLife: 'it responds' } }],
-    ['not found safekeeper 3 silent', { outage: { ...OUTAGE, silentSince: undefined } }],
-    ['not found safekeeper 3 silent', { outage: undefined }],
-    ['its disk is there', { third: { reachable: true } }],
+    ['not confirmed yet that safekeeper 3 has stopped', { outage: { ...OUTAGE, silentSince: undefined } }],
+    ['not confirmed yet that safekeeper 3 has stopped', { outage: undefined }],
+    ['its disk is not lost', { third: { reachable: true } }],
     ['safekeeper 2 has no ready pod', { second: { reachable: false } }],
-    ['safekeeper 2 has not shown all its replicas', { second: { verified: false } }],
+    ['safekeeper 2 has not been seen with all its replicas yet', { second: { verified: false } }],
     ['no replica to spare', { status: { maintenance: { allowed: false, holding: 1, heldBy: [], needed: [1, 2, 3] } } }],
     ['has not read the timelines', { status: { maintenance: undefined } }],
     ['timelines are missing', { status: { missing: { count: 1, names: [] } } }],
     ['no restore', { successorProblem: 'no restore' }],
-    ['no ready node fits', { classes: [STATIC] }],
+    ['no ready node can take', { classes: [STATIC] }],
     ['Add a node', { nodes: nodesWith(nodeNamed('spare', { spec: { unschedulable: true } })) }],
     ['Add a node', { classes: [STATIC], volumes: [volumeOn('beside', 'node-1')] }],
     ['share a zone', { nodes: inZones('a') }],
@@ -259,7 +259,7 @@ describe('the decision', () => {
       { capacity: { storage: '1Gi' } },
       { storageClassName: 'other' },
     ])
-      expect(planNewDisk(factsWith(withVolume(spec)))).toEqual(refusal('no ready node fits'));
+      expect(planNewDisk(factsWith(withVolume(spec)))).toEqual(refusal('no ready node can take'));
   });
 });
 

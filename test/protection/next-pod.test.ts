@@ -270,7 +270,7 @@ describe('a pod is not restarted when', () => {
     ['its node is full', { ...room, neighbours: [pod(3, needing('1'))] }, large, /too little free cpu/],
     ['its claim would go with it', { claims: deleted }, {}, /PVC data-sk-2 is being deleted/],
     ['its Secret is gone', { missingReference: 'Secret s3' }, {}, /without Secret s3/],
-    ['its successor is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would be refused/],
+    ['its successor is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would refuse the new pod/],
     // A rollout may be meant to move it.
     ['its volume may not move', { nodes: [cordoned] }, {}, undefined],
     ['another pod waits for its place', { ...room, unscheduled: [waiting] }, large, undefined],

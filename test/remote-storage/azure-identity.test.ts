@@ -124,7 +124,9 @@ test('a token is never sent without TLS', async () => {
   await using storage = open('http://127.0.0.1:1');
   await expect(storage.exists('segment', never)).rejects.toMatchObject({
     reason: 'RemoteStorageFailed',
-    message: expect.stringContaining('AZURE_STORAGE_ACCESS_KEY is not set, and identities need an https endpoint'),
+    message: expect.stringContaining(
+      'AZURE_STORAGE_ACCESS_KEY is not set, and Azure identities can be used only with an https endpoint',
+    ),
   });
   expect(requests).toEqual([]);
 });

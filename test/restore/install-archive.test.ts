@@ -299,7 +299,7 @@ describe('an archive is refused', () => {
 
   test('when the peers keep changing', async () => {
     const snapshot = await recordedSnapshot('resident_partial');
-    await expectRefused(install(snapshot, snapshot.body, { discarded: 1_000 }), /keep changing: it moved/);
+    await expectRefused(install(snapshot, snapshot.body, { discarded: 1_000 }), /keeps changing: it moved/);
   });
 });
 

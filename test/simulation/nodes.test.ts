@@ -399,7 +399,7 @@ test('a second local claim would hold the successor, so nothing is replaced unti
     nodes.fail('node-3', 'Off');
     await world.pass(2 * DELAY_S);
     expect(nodes.writes).toEqual([]);
-    expect(world.resources.status.message).toContain('claim logs also ties its pod to node node-3');
+    expect(world.resources.status.message).toContain('claim logs also ties the pod to node node-3');
     await expect(orderNewDisk(world)).rejects.toThrow('claim logs also ties');
     kubernetes.patch('persistentvolumeclaims', 'logs', { metadata: { deletionTimestamp: outageOf(world)!.since } });
     await expectHealed(world, 90);

@@ -378,7 +378,7 @@ test('damages in a row are each repaired within two minutes, with a record, and 
       await world.pass(20);
     }
     expect(told.filter((text) => text.includes('Needs you'))).toEqual([]);
-    expect(told.some((text) => text.includes('The operator restarts its pod'))).toBe(true);
+    expect(told.some((text) => text.includes("The operator restarts the safekeeper's pod"))).toBe(true);
     const count = (reason: string) =>
       world.kubernetes
         .list('events')
@@ -564,7 +564,7 @@ test('the status and the budget give one answer while a pod that still responds 
     expect(answers()).toEqual([false, false, false]);
     expect(resources.status).toMatchObject({
       message: expect.stringContaining('no ready pod for safekeeper 2'),
-      maintenance: { needed: [1, 3], message: 'safekeeper 2 has no ready pod that the operator has read' },
+      maintenance: { needed: [1, 3], message: 'safekeeper 2 has no ready pod that responds to the operator' },
     });
     world.kubernetes.silentNodes.clear();
     await world.pass(5);

@@ -62,7 +62,7 @@ test("another timeline's decision is reported, and stays void", () =>
     await it.world.pass(60);
     const { status } = it.world.resources.objectOf(first!)!;
     expect(status).toMatchObject({ rescue: { phase: 'Planned' }, lastHandledRescue: wrong });
-    expect(status!.message).toContain('does not begin this plan');
+    expect(status!.message).toContain('does not start the planned rescue');
     await it.decideUntilSafe();
   }));
 

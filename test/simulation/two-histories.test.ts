@@ -199,7 +199,7 @@ test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is 
 
     world.operator.start();
     await world.pass(10);
-    expect(world.resources.describe(timeline)).toContain('Two histories');
+    expect(world.resources.describe(timeline)).toContain('Two different histories');
     await it.untilPlanned();
     expect(it.entryOf(timeline)!.walLostBytes).toBeGreaterThan(0);
     await it.decideUntilSafe();

@@ -131,7 +131,7 @@ function keyPair(
   key: string | undefined,
 ): KeyPair | undefined {
   if (cert === undefined && key === undefined) return undefined;
-  if (cert === undefined || key === undefined) throw badUsage(`${certFlag} and ${keyFlag} go together`);
+  if (cert === undefined || key === undefined) throw badUsage(`${certFlag} and ${keyFlag} must be given together`);
   return { cert, key };
 }
 

@@ -67,7 +67,7 @@ const EXAMPLES: readonly Example[] = [
   [
     'safekeeper-operator restore --data-dir /data --id $INDEX --on-partial wait --own-url http://sk-$INDEX.sk:7676 ' +
       '--peer http://sk-1.sk:7676 --peer http://sk-2.sk:7676 --peer http://sk-3.sk:7676',
-    'in every pod of a StatefulSet that counts from 1: all have the same peers, and each leaves itself out',
+    'in every pod of a StatefulSet whose ordinals start at 1: all pods get the same --peer list, and each skips its own address',
   ],
   [
     `safekeeper-operator restore --data-dir /data --missing --replace-hollow ${PEERS}`,
@@ -90,18 +90,18 @@ export function addRestoreOptions(command: Command): Command {
     .option('--peer <url...>', 'the other safekeepers: repeated, or separated by commas', collectUrls, [])
     .option(
       '--roster <file>',
-      'in a pod: its annotation safekeeper.dev/roster, in which the operator names id, peers and members',
+      "in a pod: file with the pod's annotation safekeeper.dev/roster, in which the operator names id, peers and members",
     )
     .option(
       '--own-url <url>',
-      'address of this safekeeper, written as in --peer: it is left out there, and responds to peers that are being ' +
+      'address of this safekeeper, written as in --peer: restore skips it in that list, and listens on it for peers that are being ' +
         'restored, too',
       parseUrlArgument,
     )
     .option(
       '--peer-claim <name>',
       'PersistentVolumeClaim of each safekeeper, with {pod} for the first part of its address; restore does not wait ' +
-        'for a peer without one, if that of --own-url exists',
+        'for a peer whose claim does not exist, provided that the claim for --own-url does',
       parseClaim,
     )
     .option('--tls-cert <file>', 'certificate (PEM) for an --own-url with https')
@@ -114,7 +114,7 @@ export function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--storage-controller <url>',
-      'restore only the timelines that it names for this safekeeper',
+      'restore only the timelines that this storage controller assigns to this safekeeper',
       parseUrlArgument,
     )
     .option(
@@ -130,7 +130,7 @@ export function addRestoreOptions(command: Command): Command {
     .addOption(
       new Option(
         '--only-if-empty',
-        'a disk with timelines always starts, with bad and missing replicas restored or sealed (the default)',
+        'if the disk has timelines, always let the safekeeper start, after bad and missing replicas were restored or sealed (the default)',
       ).conflicts(['missing', 'replaceHollow']),
     )
     .option('--missing', 'treat a disk with timelines like an empty one: wait for all peers, and follow --on-partial')
@@ -163,7 +163,7 @@ function addBounds(command: Command): Command {
     .addOption(
       new Option(
         '--on-partial <what>',
-        'after an incomplete restore: fail (exit code 4), or seal the rest and continue (0); wait tries again, and seals where the operator restarts the pod',
+        'what to do if some timelines cannot be restored: fail exits with code 4; continue seals them and exits with 0; wait tries again, but seals them if the operator can restart the pod later',
       )
         .choices(['fail', 'continue', 'wait'])
         .default('fail'),

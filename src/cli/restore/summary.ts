@@ -39,7 +39,7 @@ export function summaryLines(summary: RestoreSummary): string[] {
     ...(refused > 0 ? [`${refused} refused`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
     ...(untried > 0 ? [`${untried} not tried`] : []),
-    ...(notOurs > 0 ? [`${notOurs} of others`] : []),
+    ...(notOurs > 0 ? [`${notOurs} belonging to other safekeepers`] : []),
   ];
   const groups = groupLacking(lacking).slice(0, LACKING_SHOWN);
   const hidden = refused + failed - groups.reduce((count, { ids }) => count + ids.length, 0);
@@ -55,7 +55,7 @@ export function summaryLines(summary: RestoreSummary): string[] {
     ...(summary.leavesMark === true
       ? [
           'An earlier restore here used another list of timelines: run it once without --timelines-file, so that this ' +
-            'counts as all.',
+            'disk counts as completely restored.',
         ]
       : []),
   ];
@@ -88,7 +88,9 @@ function explain(summary: RestoreSummary): string[] {
     ];
   }
   if (starts === 'Unrepaired')
-    return ['The safekeeper can start: what is left cannot vote without its history. The next start tries again.'];
+    return [
+      'The safekeeper can start: the replicas that were not restored cannot vote with missing WAL. The next start tries them again.',
+    ];
   if (starts === 'Ordered')
     return ['A user has ordered the start. The operator restores what is missing, as far as it can.'];
   if (starts === 'LeftToOperator')
@@ -100,7 +102,7 @@ function explain(summary: RestoreSummary): string[] {
     return ['No safekeeper has any timeline: this cluster is new, or all its disks were lost.'];
   }
   if (summary.hasUnconfirmedId === true) {
-    const claim = `This disk is safekeeper ${safekeeperId}'s from now on, which only --id says`;
+    const claim = `This disk now belongs to safekeeper ${safekeeperId}. The id comes from --id and could not be verified`;
     const evidence = notOurs > 0 ? `${notOurs} timelines name other members` : 'no timeline names its members';
     return [`${claim}: ${evidence}. If the id is wrong, empty the data directory and restore it with the right one.`];
   }
@@ -108,7 +110,7 @@ function explain(summary: RestoreSummary): string[] {
   if (summary.departed !== undefined) return ['This safekeeper has no timelines any more: others have them now.'];
   // Only a person knows which of the two it is.
   const problem = `There are timelines (${notOurs}), but safekeeper ${safekeeperId} is a member of none`;
-  return [`${problem}: right for a new safekeeper, otherwise the id is wrong.`];
+  return [`${problem}. That is expected for a new safekeeper; otherwise the id is wrong.`];
 }
 
 /** Result for programs, in one line. */

@@ -30,21 +30,29 @@ const EXITS = { All: EXIT.done, Some: EXIT.partly, None: EXIT.refused } as const
 /** `rescue`: exit code 3 when all is refused or not confirmed, 4 when some timelines are left. */
 export function rescueCommand(program: string): Command {
   const command = addSeveral(
-    new Command('rescue').description('bring timelines whose quorum is lost back from all that is left of them'),
+    new Command('rescue').description('bring back timelines whose quorum is lost, from the WAL and data that are left'),
     new NameArgument(
       '[names...]',
       'timelines (NAME, skt/NAME) or clusters (skc/NAME); by default all of the namespace',
       'any',
     ),
   )
-    .option('--gone <ids>', 'safekeepers that are away and never start on their old disk again', parseIds)
+    .option('--gone <ids>', 'unreachable safekeepers that will never start on their old disk again', parseIds)
     .option('--delete-outdated', 'delete outdated replicas where no restore container can move them to quarantine')
-    .addOption(new Option('--cancel', 'end rescues that have not reached their point of no return').conflicts('retire'))
+    .addOption(
+      new Option('--cancel', 'cancel rescues that have not reached their point of no return').conflicts('retire'),
+    )
     .option('--retire', 'give up timelines whose rescue is refused for good, or has lasted 15 minutes')
     .option('--dry-run', 'only print the plan')
     .option('-y, --yes', 'do not ask; the plan is still printed')
     .addOption(new Option('-o, --output <format>', 'print the plan or the result for scripts').choices(['json']))
-    .addOption(durationOption('--timeout', 'stop following the operator, which goes on', TIMEOUT_MS))
+    .addOption(
+      durationOption(
+        '--timeout',
+        'stop waiting for the rescue after this time; the operator goes on with it',
+        TIMEOUT_MS,
+      ),
+    )
     .action(async (args: string[], flags: RescueFlags) => {
       const { gone = [], deleteOutdated = false, dryRun = false, yes = false, output, timeout: timeoutMs } = flags;
       const { selector } = flags;

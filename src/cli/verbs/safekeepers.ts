@@ -44,7 +44,7 @@ export function repairCommand(program: string): Command {
     .option('--dry-run', 'with --all: only check, and print the pods and the timelines')
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
-    .option('--accept-loss', 'with --new-disk: although the old disk may have the last copy of commits')
+    .option('--accept-loss', 'with --new-disk: go on even if the old disk may have the last copy of commits')
     .addOption(
       new Option(
         '--timeline <timeline>',
@@ -63,7 +63,7 @@ export function repairCommand(program: string): Command {
       await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });
   return withExamples(addResultOption(command), [
-    [`${program} repair 3`, 'check that the others suffice, and ask'],
+    [`${program} repair 3`, 'check that the other safekeepers can keep committing, and ask before the restart'],
     [`${program} repair 3 --new-disk`, 'when its node is gone for good'],
     [`${program} repair --all`, 'when the repairs of several safekeepers wait for each other'],
   ]);
@@ -96,8 +96,8 @@ export function replaceCommand(program: string): Command {
       });
     });
   return withExamples(addResultOption(command), [
-    [`${program} replace 3 --by 4`, 'say what that means, and ask'],
-    [`${program} replace 3 --undo`, 'keep safekeeper 3, before the first copy'],
+    [`${program} replace 3 --by 4`, 'print the consequences, and ask for confirmation'],
+    [`${program} replace 3 --undo`, 'cancel the replacement of safekeeper 3, if nothing was copied yet'],
   ]);
 }
 
@@ -114,7 +114,7 @@ export function drainCommand(program: string): Command {
   )
     .option('--to <id>', 'id or pod of the safekeeper that gets them', parseSafekeeperOrPod)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--undo', 'move no further timelines')
+    .option('--undo', 'stop the drain: move no further timelines')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
     .action(async (named: NamedSafekeeper, flags: Named<DrainOptions, 'to'>) => {
       if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
@@ -126,7 +126,7 @@ export function drainCommand(program: string): Command {
       });
     });
   return withExamples(addResultOption(command), [
-    [`${program} drain 3 --to 4`, 'say what that means, and ask'],
+    [`${program} drain 3 --to 4`, 'print the consequences, and ask for confirmation'],
     [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
   ]);
 }

@@ -127,7 +127,7 @@ async function explainBrokenStream(
 
 function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, isOffloaded }: WalPlacement): string {
   if (uploadedPartial === undefined) return '';
-  const cause = `; if this happens again, ${uploadedPartial} is gone from remote storage, which the donor copies for the recipient`;
+  const cause = `; if this happens again, remote storage has lost ${uploadedPartial}, which the donor has to copy for the recipient`;
   const reset = commandOf(
     { kind: 'Request', method: 'POST', rest: '/backup_partial_reset' },
     { ...ANYWHERE, timeline },
@@ -152,7 +152,7 @@ async function verify(
     const message =
       silence === undefined
         ? `safekeeper ${recipient} does not show the replica after the pull`
-        : `safekeeper ${recipient} has taken the copy, but is now unreachable: ${silence}`;
+        : `safekeeper ${recipient} has received the copy, but is now unreachable: ${silence}`;
     return { kind: 'Failed', reason: 'RecoveryFailed', message, promised };
   }
   const isAsPlanned = verifyReplica(confirmed, replica, undefined) === undefined;

@@ -76,7 +76,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged. Only "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient} takes each record from a witness that has it`;
+  const message = `the other members' copies of segment ${segment} differ, and that of the donor, safekeeper ${donor}, may be damaged. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 
@@ -103,7 +103,7 @@ export async function refuseCopy(
   return {
     kind: 'Failed',
     reason: 'RecoveryFailed',
-    message: `safekeeper ${recipient} returns other WAL than its donor`,
+    message: `safekeeper ${recipient} returns WAL that differs from its donor's`,
   };
 }
 

@@ -252,7 +252,7 @@ export class Migrations {
   private async watch(areReachable: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
     try {
       while (await areReachable(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
-      request.cancel(new Failure('Unreachable', 'an outgoing member is unreachable'));
+      request.cancel(new Failure('Unreachable', 'a safekeeper that the timeline is leaving is unreachable'));
     } catch {
       // The request has ended.
     }

@@ -101,7 +101,7 @@ async function clearInheritedUploads(
     } catch (error) {
       signal.throwIfAborted();
       const message =
-        "Cannot clear an inherited list of uploads: the new replica may delete its donor's partial segment";
+        "Cannot clear the list of uploads that the new replica inherited from its donor, so it may delete the donor's partial segment in remote storage";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
     }
   }

@@ -277,7 +277,9 @@ function confirm(
 ): Confirmed | Discarded {
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
-    return discarded(`safekeeper ${intent.recipient} has changed its response`);
+    return discarded(
+      `safekeeper ${intent.recipient} has changed its response about the timeline since the recovery was planned`,
+    );
   }
   const confirmation = order.engine.confirm(intent, {
     ...order,

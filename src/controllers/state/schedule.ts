@@ -285,7 +285,10 @@ export async function screen(
         }
       }
     } catch (error) {
-      log.debug({ safekeeper: id, error: describeError(error) }, 'Replicas not screened');
+      log.debug(
+        { safekeeper: id, error: describeError(error) },
+        "The summary of a safekeeper's replicas cannot be read",
+      );
     }
   }
   for (const [record, { ends, segmentBytes }] of moving) {

@@ -109,11 +109,15 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
   if (learnMissingBranchPoint(observed, acted))
-    return { kind: 'Observing', message: 'A branch begins after the end of all replicas. They are read again.' };
+    return {
+      kind: 'Observing',
+      message:
+        'A branch of this timeline begins at an LSN that no replica reaches. The operator reads the replicas again.',
+    };
   if (awaitsAncestry(observed, isNew))
     return {
       kind: 'Observing',
-      message: 'Waiting for the pageserver to say whether it branches off WAL that was given up.',
+      message: 'Waiting for the pageserver to say whether this timeline branches off WAL that was given up.',
     };
   const doubt = judgeDoubt(observed);
   if (doubt !== undefined || observed.record.branches.cutLsn === undefined) return doubt ?? outcome;

@@ -94,7 +94,7 @@ export class InventoryObjects {
       signal.throwIfAborted();
       if (isApiError(error, 'AlreadyExists')) return undefined;
       if (cluster.creations.mayTry)
-        log.warn({ cluster: cluster.key, error: describeError(error) }, 'Timeline objects not created');
+        log.warn({ cluster: cluster.key, error: describeError(error) }, 'SafekeeperTimeline objects cannot be created');
       cluster.creations.failed(error);
       return undefined;
     } finally {
@@ -131,7 +131,7 @@ export class InventoryObjects {
     } catch (error) {
       signal.throwIfAborted();
       if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
-      log.warn({ object: keyOf(object), error: describeError(error) }, 'Timeline object not removed');
+      log.warn({ object: keyOf(object), error: describeError(error) }, 'A SafekeeperTimeline object cannot be removed');
     }
   }
 }

@@ -227,7 +227,10 @@ async function followLosses(
     const known = record.losses.get(id);
     if (known !== undefined && !hasAnswered(answer)) losses.set(id, known);
     if (!hasAnswered(answer) && cluster.isWaiting(id))
-      observation.set(id, { ...reading, answer: { ...answer, problem: 'it waits for restore', isRestoring: true } });
+      observation.set(id, {
+        ...reading,
+        answer: { ...answer, problem: 'it has not started, because restore is still running', isRestoring: true },
+      });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
     // Ask the safekeeper when its process started only if it has had the timeline, or has a known loss. Most other

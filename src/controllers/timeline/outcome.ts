@@ -68,7 +68,7 @@ function outcomeOfPlan(
         return held === 'Uninspected' ? waitForEvidence(context, plan, waitedMs) : queued(plan.space, held);
       return blocked(
         'ReplicaHollow',
-        `Safekeeper ${hollow.id}: ${hollow.message}. It votes with incomplete WAL, so commits can be lost.`,
+        `Safekeeper ${hollow.id}: ${hollow.message}. The replica votes in elections with incomplete WAL, so commits can be lost.`,
       );
     }
   }

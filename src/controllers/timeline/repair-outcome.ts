@@ -62,7 +62,7 @@ export function judgeRepair(
   if (failure !== undefined && isLasting(failure) && covers(failure, [context.record.name.key]))
     return cannotRestore(id, outcome, failure);
   if (isRepairForbidden(context, planned))
-    return needsPerson(outcome, 'With fencing Never it gets no copy while a compute is connected.', {
+    return needsPerson(outcome, 'The replica is not replaced while a compute is connected, because fencing is Never.', {
       kind: 'FenceForbidden',
       id,
     });
@@ -92,21 +92,21 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
   const { obstacles, failure } = context.cluster.repairOutlooks.of(id);
   const [obstacle] = obstacles;
   if (obstacle !== undefined) {
-    const why = `The operator does not restart its pod, because ${obstacle.message}.`;
+    const why = `The operator does not restart the safekeeper's pod, because ${obstacle.message}.`;
     return needsPerson(outcome, why, { kind: 'RestartBlocked', id, obstacle });
   }
   const last = lastRepair(context, id, outcome);
   if (last?.result === 'Unchanged') {
-    const why = 'The operator does not restart its pod, because the last restart changed nothing.';
+    const why = "The operator does not restart the safekeeper's pod, because the last restart changed nothing.";
     return needsPerson(outcome, why, { kind: 'RestartChangedNothing', id });
   }
   const isPaused = last?.until !== undefined && Date.parse(last.until) > context.clock.wallTimeMs();
-  const when = `The operator restarts its pod ${isPaused ? `again at ${last.until}` : 'as soon as the other timelines allow it'}.`;
+  const when = `The operator restarts the safekeeper's pod ${isPaused ? `again at ${last.until}` : 'as soon as the other timelines allow it'}.`;
   const hasFailed = last?.result === 'Failed';
   const cause = hasFailed && failure !== undefined && covers(failure, [context.record.name.key]) ? quote(failure) : '';
   const message = `${sentence(outcome.message)}${cause} ${when}`;
   if (hasFailed && last.restarts >= FAILURES_MAX) {
-    const why = `${last.restarts} restarts have not repaired it.`;
+    const why = `${last.restarts} restarts have not repaired the replica.`;
     return needsPerson({ ...outcome, message }, why, { kind: 'RestartsKeepFailing', id });
   }
   const repairCause = { kind: isPaused ? 'RestartPaused' : 'RestartDue', id } as const;

@@ -132,7 +132,7 @@ export class UnmanagedObjects {
     // without their owners, so the garbage collector leaves them.
     return isMadeByInventory(metadata.labels)
       ? {
-          ...missing('delete all objects that its inventory made'),
+          ...missing('delete all SafekeeperTimelines that the operator created for it'),
           cause: { kind: 'ClusterGone', selector: `${labels.cluster}=${name}` },
         }
       : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };

@@ -34,7 +34,7 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
     return { kind: 'Members', members };
   const third =
     declared.length === 2
-      ? ' If it has only ever had these two, name a third, and add that to neon.safekeepers once it has its copy.'
+      ? ' If the timeline has only ever had these two, name a third, and add that safekeeper to neon.safekeepers once it has its copy.'
       : '';
   const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
   if (cluster === undefined) return { kind: 'MembersUnsure', members, message };
@@ -152,7 +152,7 @@ function fromCluster(
       // got a copy of the timeline, by hand or from `restore`.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
-        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start a compute, or set spec.members to these ids. Otherwise add it again to the cluster.`;
         return { kind: 'MembersUnknown', message };
       }
       const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;

@@ -101,7 +101,7 @@ export function planPendingMembership(
     message:
       due === undefined
         ? message
-        : `${message} The newest configuration is delivered to ${nameAll('safekeeper', due.missedBy)}, which missed it.`,
+        : `${message} The operator is sending the newest configuration to ${nameAll('safekeeper', due.missedBy)}, which missed it.`,
   };
 }
 
@@ -126,7 +126,7 @@ function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const cause = { kind: 'ChangeUnfinished', target: added } as const;
   if (added === undefined) return blocked('GenerationConflict', message, undefined, cause);
   const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
-  const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer.`;
+  const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, and has made no progress since ${since} or earlier.`;
   return blocked('GenerationConflict', `${message} ${what}`, undefined, cause);
 }
 

@@ -36,7 +36,7 @@ export function controllerObjection(
     case 'NotNamed':
       return blocked(
         'TimelineDeleted',
-        `The storage controller does not list this timeline for safekeeper ${lost.id}. It may be half deleted, so it is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
+        `The storage controller does not list this timeline for safekeeper ${lost.id}. The timeline may be half deleted, so the replica is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
         'DeleteObject',
       );
     case 'Deleted':
@@ -50,7 +50,7 @@ export function controllerObjection(
       return wait(
         'WaitingForWitnesses',
         input.nowMs + RECHECK_MS,
-        'Waiting for the storage controller, and the pageserver that it asks, to say whether the timeline still exists and belongs there.',
+        'Waiting for the storage controller, and the pageserver that it asks, to say whether the timeline still exists and belongs on the safekeeper that lacks it.',
       );
     default:
       return objectionByPlacement(input, members, replicas, lost, answer);
@@ -84,7 +84,7 @@ function objectionByPlacement(
   const seen = Math.max(0, ...replicas.map(({ status }) => status?.membership.generation ?? 0));
   // Ignore generation 1: the controller also gives it to imported timelines, whose safekeepers have no configuration.
   if (placement.generation > Math.max(seen, 1)) {
-    const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of it yet (generation ${placement.generation} instead of ${seen}).`;
+    const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of that change yet (generation ${placement.generation} instead of ${seen}).`;
     return planPendingMembership(input, members, replicas, message, unknownChange(replicas, placement));
   }
   if (safekeepersOf(placement).includes(lost.id)) return undefined;

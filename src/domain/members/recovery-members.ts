@@ -58,7 +58,7 @@ function fromGeneration(
       kind: 'GenerationConflict',
       message:
         `${field} is ${formatIds(sources.declared)}, but generation ${generation} of the timeline's own configuration ` +
-        `is ${formatIds(members.all)}, which is binding. Correct or remove ${field}.`,
+        `is ${formatIds(members.all)}, which takes precedence. Correct or remove ${field}.`,
     };
   }
   // Compare only current members, because a safekeeper that left the timeline may keep an older configuration for ever.

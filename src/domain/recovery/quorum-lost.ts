@@ -22,7 +22,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
   );
   return blocked(
     'QuorumLost',
-    `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
+    `Two different histories of WAL were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
     'Rescue',
     { kind: 'TwoHistories' },
   );
@@ -31,7 +31,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
 /** What a decision risks while the pageserver's position is unknown. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
   return ingested === undefined
-    ? ' No pageserver was asked (spec.pageservers). If a pageserver is ahead of the WAL that you accept, no compute starts, or one starts on a branch without its rows.'
+    ? " The pageserver's position is unknown (see spec.pageservers). If a pageserver is ahead of the WAL that you accept, computes cannot start, or a branch may lack rows."
     : '';
 }
 
@@ -60,14 +60,14 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isReplaced || isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `A compute has gone on with replicas that were rolled back, or lost and created again (${summary(replicas)}): commits that no pageserver had received are missing.`,
-        'If you delete this object instead, the current replicas are accepted as they are, unless one still has the replaced commits.',
+        `Commits that no pageserver had read are missing: a compute continued on replicas that were rolled back or created again (${summary(replicas)}).`,
+        'If you delete this object instead, the current replicas are accepted as they are, unless one of them still has the missing commits.',
       );
     }
     return lost(
       'DeleteObject',
       `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}).`,
-      'If you delete this object instead, they are accepted as they are.',
+      'If you delete this object instead, the replicas are accepted as they are.',
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -86,8 +86,10 @@ export function planWithoutDonor(
     return lost(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem,
-      (mayGrow ? 'As long as hollow replicas grow, a compute refills them. Wait, and do not restart it. ' : '') +
-        `By hand and without a compute: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+      (mayGrow
+        ? 'As long as the WAL of the hollow replicas grows, a compute is refilling them. Wait, and do not restart that compute. '
+        : '') +
+        `To do it by hand, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
         `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }
@@ -102,7 +104,9 @@ export function planWithoutDonor(
 /** A sentence about WAL that safekeepers had uploaded, but that the donor lacks; empty if there is none. */
 export function describeUploaded(replicas: readonly Replica[], { planned }: RecoveryIntent): string {
   const uploaded = replicas.reduce((far, { status }) => maxLsn(far, status?.backupLsn ?? INVALID_LSN), INVALID_LSN);
-  return uploaded > planned.flushLsn ? ` There was WAL up to ${formatLsn(uploaded)} in remote storage.` : '';
+  return uploaded > planned.flushLsn
+    ? ` Safekeepers had uploaded WAL up to ${formatLsn(uploaded)} to remote storage, which is more than the donor has.`
+    : '';
 }
 
 /**

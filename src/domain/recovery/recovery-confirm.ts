@@ -53,7 +53,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const late = others.find(({ finishedMs }) => finishedMs > target.startedMs);
   if (late !== undefined) return discarded(`safekeeper ${late.id} was read after the recipient`);
   const early = others.find(({ startedMs }) => startedMs < recheck.raisedAtMs);
-  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before the fence was complete`);
+  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before the members' term had been raised`);
 
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
@@ -86,10 +86,10 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
       : hasWitnessBound(resolution.members, planned.filter(isRaised));
-  if (!enough) return discarded(`too few witnesses reached term ${fence.term}`);
+  if (!enough) return discarded(`too few members with an intact replica reached term ${fence.term}`);
   // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
   const best = possibleDonors(witnesses).filter(isRaised);
-  if (best.length === 0) return discarded('the most advanced witness was not fenced');
+  if (best.length === 0) return discarded('the term of the most advanced member was not raised');
   // Only the planned witnesses have shown their disks.
   const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];

@@ -156,7 +156,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (returned !== undefined) {
     return blocked(
       'ReplacedSafekeeperRuns',
-      `Safekeeper ${returned} was replaced, but still responds. A compute with the old list could commit WAL there that the new members lack. Stop it, and keep it from starting again.`,
+      `Safekeeper ${returned} was replaced, but still responds. A compute with the old list of safekeepers could commit WAL there that the new members lack. Stop it, and keep it from starting again.`,
     );
   }
   if (replicas.every(isWitness)) {
@@ -295,7 +295,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (ingested !== undefined && !sound.some((status) => reachesPageserver(status, ingested)))
     return blocked(
       'QuorumLost',
-      `No intact replica reaches the pageserver (${summary(replicas)}).`,
+      `No intact replica reaches the pageserver's position (${summary(replicas)}).`,
       'Rescue',
       disksLost(),
     );
@@ -320,7 +320,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     proposal,
     message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
     cause: disksLost(
-      `For this replica alone, the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
+      `To restore only this replica, without a rescue: the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
         describeUnchecked(input) +
         describeLifting(input, lost.id) +
         describeUploaded(replicas, intent) +

@@ -34,7 +34,7 @@ export function waitForWitnesses(
   );
   if (bound && (timedOut || input.policy.witnesses === 'Quorum')) return undefined;
   const isWaiting = ({ id }: Replica) => 'isRestoring' in (input.observation.get(id)?.answer ?? {});
-  const remedy = unreachable.every(isWaiting) ? 'See the log of restore.' : 'Bring them back.';
+  const remedy = unreachable.every(isWaiting) ? 'See the log of restore on those safekeepers.' : 'Bring them back.';
   const who = unreachable
     .map((replica) => {
       const { id, state, message } = replica;
@@ -69,7 +69,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     'GracePeriod',
     input.nowMs + remainingMs,
     lost.isAwaited === true
-      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives before.`
+      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives earlier.`
       : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
   );
 }
@@ -173,7 +173,7 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
   return wait(
     'WaitingForWitnesses',
     input.nowMs + RECHECK_MS,
-    `Safekeeper ${donor.id} would send its replica without WAL while its remote_consistent_lsn or backup_lsn is 0. Waiting until a pageserver and remote storage have reported a position.`,
+    `Safekeeper ${donor.id} cannot be the donor yet: it would send its replica without WAL, because its remote_consistent_lsn or backup_lsn is 0. Waiting until a pageserver and remote storage have reported a position.`,
   );
 }
 

@@ -50,7 +50,7 @@ export function planUnfencedCopy(
     ...wait(
       'WaitingForCompute',
       nowMs + PROBE_RECHECK_MS,
-      'Waiting until the compute has shown that it is running, and has sent every commit to the last replica.',
+      'Waiting until the compute has shown that it is running, and has sent every commit to the last intact replica.',
     ),
     probes: unproven.flatMap((each) => dueProbe(input, each) ?? []),
   };

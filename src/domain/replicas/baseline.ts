@@ -24,7 +24,8 @@ import { isWitness, type Replica, type Witness } from './replica-state.ts';
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {
   const { kind, sharedLsn } = relate(baseline, log);
   if (beginsLater(log, baseline)) return describeLaterStart(log, baseline);
-  if (beginsEarlier(log, baseline)) return 'it is from before the timeline began again, and has another history';
+  if (beginsEarlier(log, baseline))
+    return 'it is from before the timeline was rescued or created again, and has another history';
   if (kind === 'Other')
     return `it has another history from ${formatLsn(sharedLsn)} on, in place of WAL that was committed`;
   if (sharedLsn >= baseline.commitLsn) return undefined;
@@ -44,7 +45,7 @@ export function judgeByBaseline(
   const replaced =
     baseline.replacedBytes === undefined
       ? undefined
-      : 'a compute has begun another history on it, without the last commits of the one before';
+      : 'a compute has begun another history of WAL on it, which lacks the last commits of the previous history';
   const single = doubt(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
@@ -142,7 +143,7 @@ function describeSide({ conflict, endLsn }: Baseline, { termHistory = [], flushL
   if (conflict[0]?.term === conflict[1]?.term)
     return `two computes have committed different WAL after ${formatLsn(endLsn)}, in the same term`;
   const writer = flushLsn > endLsn ? writerAt(termHistory, endLsn) : undefined;
-  return `of the two histories after ${formatLsn(endLsn)} it has ${writer === undefined ? 'neither' : `that of term ${writer.term}`}`;
+  return `two histories of WAL were committed after ${formatLsn(endLsn)}, and this replica has ${writer === undefined ? 'neither' : `that of term ${writer.term}`}`;
 }
 
 function describeLaterStart({ timelineStartLsn }: Log, { startLsn }: Baseline): string {

@@ -44,7 +44,7 @@ export function judgeByShortfall(
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   replicas: readonly Replica[],
 ): readonly Replica[] {
-  const message = 'a compute has filled it again, and the pageserver has taken none of that WAL';
+  const message = 'a compute has sent this replica WAL again, but the pageserver has read none of it';
   return replicas.map((replica) =>
     isWitness(replica) && awaitsPageserver(replica, recorded, ingested)
       ? { ...replica, state: 'Hollow', message }

@@ -146,6 +146,6 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
   }
   return (
     `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, which refills it: ${missing}. ` +
-    'Until then it votes with incomplete WAL, so commits can be lost.'
+    'Until that is done, the replica votes with incomplete WAL, so commits can be lost.'
   );
 }

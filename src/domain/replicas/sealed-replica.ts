@@ -64,7 +64,7 @@ export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
 /** A sentence for the proposal of a forced copy; empty unless a person has to lift a seal first. */
 export function describeLifting(input: Pick<PlanInput, 'observation'>, recipient: SafekeeperId): string {
   return sealsOf(input).get(recipient) === 'Unmanaged'
-    ? ` First stop its computes and lift the seal on safekeeper ${recipient} (docs/guides/restore.md#seals).`
+    ? ` First stop the timeline's computes and lift the seal on safekeeper ${recipient} (docs/guides/restore.md#seals).`
     : '';
 }
 

@@ -25,8 +25,8 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote with incomplete WAL, and no compute refills it now`
-      : 'It votes with incomplete WAL, so commits can be lost';
+      ? `No compute is refilling the replica. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that it cannot vote with incomplete WAL`
+      : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
       ...repairOf(hollow, named, originOf(hollow, members)),
@@ -35,13 +35,16 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   const corrupt = first('Corrupt');
   if (corrupt !== undefined) {
     return {
-      ...blocked('ReplicaCorrupt', `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it.`),
+      ...blocked(
+        'ReplicaCorrupt',
+        `Safekeeper ${corrupt.id}: ${corrupt.message}. That directory is never overwritten.`,
+      ),
       ...repairOf(corrupt, named, 'PerhapsCopy'),
     };
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
-    const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
+    const message = `Safekeeper ${damaged.id}: ${damaged.message}. The replica cannot be a donor, and does not count toward the quorum.`;
     const plan = { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, named) };
     if (hasWitnessBound(members, witnessesOf(replicas))) return plan;
     return { ...plan, cause: { kind: 'RepairLacksWitnesses', id: damaged.id } };
@@ -63,7 +66,7 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   });
   if (halfway === undefined) return undefined;
   const { id } = halfway;
-  const message = `Safekeeper ${id} does not load its new copy of the timeline, because the request for it was interrupted.`;
+  const message = `Safekeeper ${id} does not load its new copy of the timeline, because the request that made the copy was interrupted.`;
   return {
     ...blocked('ReplicaCorrupt', message, 'RestartSafekeeper', { kind: 'CopyNotLoaded', id }),
     restart: { id, needsRestore: false },

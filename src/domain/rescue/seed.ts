@@ -86,7 +86,7 @@ export function objectionToSeed(
   for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
-      return { isFinal: false, message: `safekeeper ${id} does not say what it has` };
+      return { isFinal: false, message: `safekeeper ${id} has not reported whether it has the timeline` };
     statuses.set(id, answer.kind === 'Status' ? answer.status : undefined);
   }
   const end = { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn };

@@ -54,7 +54,7 @@ export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: Pod
     const why =
       roster === undefined
         ? 'the operator has not named the peers of this pod'
-        : 'the pod has a new address, and the operator has not confirmed those of its peers';
+        : 'the pod has a new address, and the operator has not confirmed the addresses of its peers yet';
     return isUsed && waitedMs >= ROSTER_TIMEOUT_MS ? { kind: 'RestoreAlone', why } : wait(why);
   }
   for (const { url, response, id: expected } of peers) {

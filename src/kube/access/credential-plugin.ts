@@ -108,7 +108,7 @@ async function askPlugin(
   terms: PluginTerms,
 ): Promise<Credentials> {
   const { command } = config;
-  if (command === undefined) throw invalid('the exec of its user has no command');
+  if (command === undefined) throw invalid("the exec section of the kubeconfig's user has no command");
   const output = await run(
     command,
     config,
@@ -184,7 +184,9 @@ function stop(child: ChildProcess, { isAttended }: PluginTerms): void {
 function isInteractive(command: string, { interactiveMode }: PluginConfig, { isAttended }: PluginTerms): boolean {
   const canAnswer = isAttended && isatty(0);
   if (interactiveMode === 'Always' && !canAnswer) {
-    throw invalid(`the credential plugin ${command} wants to ask on a terminal, and standard input is none`);
+    throw invalid(
+      `the credential plugin ${command} needs a terminal to ask for input, but standard input is not a terminal`,
+    );
   }
   return canAnswer && interactiveMode !== 'Never';
 }

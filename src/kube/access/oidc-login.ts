@@ -83,11 +83,13 @@ async function refresh(login: Login): Promise<OidcConfig> {
   const { config, directory } = login;
   const { 'idp-issuer-url': issuer = '', 'client-id': clientId = '', 'refresh-token': refreshToken = '' } = config;
   if (issuer === '' || clientId === '' || refreshToken === '') {
-    throw invalid('the id-token of its user has expired, and there is no refresh-token to get a new one: log in again');
+    throw invalid(
+      "the id-token of the kubeconfig's user has expired, and there is no refresh-token to get a new one: log in again",
+    );
   }
   const ca = casOf(config, directory);
   const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
-  if (!URL.canParse(url)) throw invalid(`idp-issuer-url of its user must be a URL: ${issuer}`);
+  if (!URL.canParse(url)) throw invalid(`idp-issuer-url of the kubeconfig's user must be a URL: ${issuer}`);
   const proxy = environmentProxy(new URL(url), process.env);
   await using http = new HttpClient({
     ...(ca === undefined ? {} : { ca }),
@@ -100,7 +102,7 @@ async function refresh(login: Login): Promise<OidcConfig> {
     save(login, tokens);
     return tokens;
   } catch (error) {
-    throw invalid(`${issuer} does not refresh the login of its user: ${explain(error)}`);
+    throw invalid(`${issuer} does not refresh the login of the kubeconfig's user: ${explain(error)}`);
   }
 }
 

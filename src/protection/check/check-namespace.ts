@@ -108,7 +108,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     const fix = { text: 'Install, start or upgrade the operator and its CRDs' };
     const found = seen === undefined ? [] : [...runChecks(seen.evidence), ...seen.unread];
     return [
-      finding('NoOperator', 'No operator reports on this spec.', fix),
+      finding('NoOperator', 'No operator has written a status for the current spec of this SafekeeperCluster.', fix),
       ...sortFindings(found).filter((each) => !isAccepted(view.spec, each)),
     ];
   };
@@ -225,12 +225,18 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
       action: { kind: 'CreateToken', secret: TOKEN_TO_CREATE.name },
       rest: ' with a token of the scope safekeeperdata',
     };
-    findings.push(finding('Undetermined', 'Cannot determine which Secret has a token for the operator.', fix));
+    findings.push(
+      finding(
+        'Undetermined',
+        'Cannot determine which Secret has the token that the operator needs for the safekeepers.',
+        fix,
+      ),
+    );
   }
   const policies = await networkPoliciesFor(scope, view);
   const deletions =
     'replaceVolumesAfter' in protection
-      ? ` This also allows it to delete PersistentVolumeClaims in namespace ${namespace}.`
+      ? ` The output also allows the operator to delete PersistentVolumeClaims in namespace ${namespace}.`
       : '';
   const apply: Advice = {
     text: `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into`,
@@ -278,6 +284,6 @@ function describeWait({ namespace }: Pick<ClusterView, 'namespace'>): string {
 
 function describeForeignBudget({ budgets }: Evidence, { lacksWebhook }: Installation): string[] {
   const [first] = lacksWebhook === true ? [] : (budgets?.foreign ?? []);
-  const note = `PodDisruptionBudget ${first?.metadata.name} stays, and the operator's webhook answers evictions beside it. While the operator is down, only that budget holds.`;
+  const note = `PodDisruptionBudget ${first?.metadata.name} stays, and the operator's webhook checks each eviction as well. While the operator is down, only that budget limits evictions.`;
   return first === undefined ? [] : [note];
 }

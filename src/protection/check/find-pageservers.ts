@@ -12,7 +12,7 @@ const DEFAULT_PORT = 9898;
 
 /** Explains the risk of `autoRescue`, which is off in the spec that `check` proposes. */
 export const AUTO_RESCUE_NOTE =
-  'With pageservers.autoRescue a timeline whose quorum is lost goes on without you if it was at rest and nothing known is given up, but a volume that is found later cannot join.';
+  'If you turn on pageservers.autoRescue, the operator rescues a timeline whose quorum is lost without asking you, provided that it was idle and no known commit is given up. A lost volume that is found after a rescue cannot be used again.';
 
 function isPageserver({ name, command = [], ports = [] }: Container): boolean {
   return (
@@ -69,7 +69,7 @@ export function proposePageservers(all: readonly Pod[]): Pageservers | undefined
 /** The note for a cluster whose spec names no pageservers. */
 export function describeUnnamed(name: string, namespace: string, found: Pageservers | undefined): string {
   const patch = { pageservers: found ?? { urls: ['http://PAGESERVER:9898'] } };
-  return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
+  return `No pageserver is named in spec.pageservers, so replicas are not compared with a pageserver's position, and a timeline that has lost all its replicas cannot be rescued. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }
 
 /**
@@ -81,5 +81,5 @@ export function describePinned({ name, namespace, spec }: ClusterView): string |
   if (pinning.length === 0) return undefined;
   const matchLabels = Object.fromEntries(pinning.map(([key]) => [key, null]));
   const patch = { pageservers: { pods: { selector: { matchLabels } } } };
-  return `spec.pageservers selects a single pod, so another pageserver would not be read. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
+  return `spec.pageservers selects a single pod, so the operator would miss any other pageserver. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }

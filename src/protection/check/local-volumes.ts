@@ -15,7 +15,7 @@ export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =
   `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
-  'everything, the operator deletes its PVC, retains the volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.';
+  "all replicas, the operator deletes the PVC of that node's safekeeper, retains the old volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.";
 
 /** Whether a safekeeper's volume is bound to its node. False if that cannot be read. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
@@ -37,7 +37,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
   return [
     ...(lacksSetting
       ? [
-          `The volumes are bound to their nodes, so a dead node needs a person. To leave that to the operator, run ${command(view, setting(USUAL_DELAY))}, and apply this command's output again.`,
+          `The volumes are bound to their nodes, so a person has to replace the volume when a node dies. To leave that to the operator, run ${command(view, setting(USUAL_DELAY))}, and apply this command's output again.`,
         ]
       : []),
     ...(view.status.protection?.retainedVolumes ?? []).map(
@@ -46,7 +46,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>
-        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe". One that ends in .tail has WAL that a compute has replaced, perhaps with lost commits: see docs/guides/restore.md#tails.`,
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe". An entry whose name ends in .tail has WAL that a compute has overwritten, perhaps with lost commits: see docs/guides/restore.md#tails.`,
     ),
   ];
 }

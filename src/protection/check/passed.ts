@@ -20,14 +20,14 @@ export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<S
       pods.every((pod) => idOf(view, pod) !== undefined) && lacks('EqualIds', 'TooFewSafekeepers'),
       `There are ${countOf(pods.length, 'safekeeper')}, each with its own id.`,
     ],
-    [lacks('DataVolumeUnknown', 'NoPersistentVolume'), 'Each keeps its data on a persistent volume.'],
+    [lacks('DataVolumeUnknown', 'NoPersistentVolume'), 'Each safekeeper keeps its data on a persistent volume.'],
     [
       pods.length > 1 && pods.every((pod) => pod.spec.nodeName !== undefined) && lacks('MajorityOnOneNode'),
-      'No node has a majority of them.',
+      'No node runs a majority of the safekeepers.',
     ],
     [
       isAllRead && lacks('SafekeeperTooOld', 'PostgresVersionUnknown', 'TooMuchWal'),
-      'Their versions are supported, and no timeline has too much WAL to copy.',
+      "The safekeepers' versions are supported, and no timeline has too much WAL to copy.",
     ],
     [
       findings.length === 0 && pods.every((pod) => findRestore(pod) !== undefined),

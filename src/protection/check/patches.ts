@@ -76,16 +76,16 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
 
 async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   const { view, image, signal } = patching;
-  const byHand = `Give it the program of ${image}.`;
+  const byHand = `Update that container to the program in the image ${image}.`;
   const source = await sourceOf(patching, pod).catch(() => signal.throwIfAborted());
   if (source === undefined) return byHand;
   const isInjected = source.root === '' && view.spec.protection?.injectRestore === true;
   const next = findRestore({ ...pod, spec: isInjected ? withoutInjection(source.spec) : source.spec });
-  if (next === undefined) return 'The webhook gives the current one to each new pod.';
+  if (next === undefined) return 'The webhook gives the current restore container to each new pod.';
   if (next.image === image) return `Create the pods again, one at a time, on nodes that have the current ${image}.`;
   const command = updateCommand(pod, source, image);
   if (command === undefined || imagePatch(pod, source, image).length === 0) return byHand;
-  return source.root === '' ? command : `This restarts the pods with the current one: \`${command}\`.`;
+  return source.root === '' ? command : `This restarts the pods with the current restore container: \`${command}\`.`;
 }
 
 function updateCommand(pod: Pod, source: Source, image: string): string | undefined {

@@ -55,7 +55,7 @@ async function forPolicies(client: KubeClient, evidence: Evidence, signal: Abort
     const settings = { runAsUser: NEON_USER };
     if ((await tryWith(next, { ...spec.protection, ...settings })).kind !== 'Admitted')
       return { finding: restoreRefused(evidence, of, next, first.message) };
-    const note = `A policy refuses root, and the pods name no user. So runAsUser is ${NEON_USER}, as in Neon's image: change it for any other.`;
+    const note = `A policy refuses root, and the pods name no user. So the spec sets runAsUser to ${NEON_USER}, the user of Neon's image. Change that if your safekeepers run as another user.`;
     return { settings, note };
   }
   return {};
@@ -71,7 +71,10 @@ async function forRegistry(client: KubeClient, evidence: Evidence, signal: Abort
   const missing = await findMissingPullSecret(client, operator, pod, settings.imagePullSecrets, signal);
   const planned = { ...evidence, spec: { ...spec, protection: { ...spec.protection, ...settings } } };
   return missing === undefined
-    ? { settings, note: "The pods get the operator's pull secret, for its image." }
+    ? {
+        settings,
+        note: "The safekeepers' pods get the operator's pull secret, because the restore container uses the operator's image.",
+      }
     : { settings, finding: pullSecretMissing(planned, missing) };
 }
 
@@ -88,7 +91,7 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
     ...(isFew(zones.size) ? (['MajorityInOneZone'] as const) : []),
   ];
   if (acceptedFindings.length === 0) return {};
-  const note = `This Kubernetes has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that.`;
+  const note = `This Kubernetes cluster has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that risk in acceptedFindings.`;
   return { settings: { acceptedFindings }, note };
 }
 

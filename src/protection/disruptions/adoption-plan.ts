@@ -73,7 +73,7 @@ function whyNotAgain(view: RolloutView): string | undefined {
   if (last?.result !== 'Unchanged') return undefined;
   const untilMs = Date.parse(last.at) + Math.min(PROOF_RETRY_MS, RETRY_MS * 4 ** (failures - 1));
   return view.nowMs < untilMs
-    ? `pod ${last.pod} came back without the container, so the next attempt is at ${formatTimestamp(untilMs)}`
+    ? `pod ${last.pod} came back without the restore container, so the next attempt is at ${formatTimestamp(untilMs)}`
     : undefined;
 }
 

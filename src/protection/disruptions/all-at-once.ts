@@ -18,7 +18,7 @@ export function whyNotSameAgain(
   if (state === 'Current' || state === 'Unproven') return undefined;
   if (state === 'Released')
     return {
-      message: 'its StatefulSet or Deployment cannot be read, or is removing it',
+      message: 'its StatefulSet or Deployment cannot be read, or is removing the pod',
       advice: { text: 'Check that the workload exists, that it is not scaled down, and that you may read it' },
     };
   if (state === 'Surging')

@@ -131,7 +131,7 @@ export async function tryBudget(
 ): Promise<string | undefined> {
   try {
     const { spec } = await write(client, cluster, clusterOwner(cluster), plan, signal, 'All');
-    return spec?.minAvailable === plan.spec.minAvailable ? undefined : 'a webhook changes its minAvailable';
+    return spec?.minAvailable === plan.spec.minAvailable ? undefined : "a webhook changes the budget's minAvailable";
   } catch (error) {
     return refusalIn(error);
   }

@@ -103,7 +103,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   WouldUpdate: {
     ask: (view, pod) =>
       view.rolloutStates?.get(pod) === 'OnDelete' && {
-        message: 'a restart would also update it (OnDelete)',
+        message: 'a restart would also update the pod to a new template (updateStrategy OnDelete)',
         advice: { text: 'Finish the rollout' },
       },
     except: [...NECESSARY, 'RestartAll'],
@@ -118,14 +118,14 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   Stranded: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => isCertain), except: LEAVING },
   MayStrand: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => !isCertain), except: NECESSARY },
   Paused: {
-    ask: (view) => view.mayRestart === false && 'the cluster is paused, or cannot be scanned',
+    ask: (view) => view.mayRestart === false && 'the cluster is paused, or the operator cannot read its safekeepers',
     except: ORDERED,
     isPassing: true,
   },
   PodMissing: { ask: whyMayBeDead, except: NOT_ALL, isPassing: true },
   Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk', 'JoinRescue', 'RestartAll'], isPassing: true },
   Unidentified: {
-    ask: (view, pod) => idOf(view, pod) === undefined && 'it is not known which safekeeper it is',
+    ask: (view, pod) => idOf(view, pod) === undefined && 'it is not known which safekeeper runs in the pod',
     except: [...PLAIN, 'Adopt'],
     isPassing: true,
   },
@@ -135,7 +135,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     isPassing: true,
   },
   WitnessAway: {
-    ask: (view, pod) => absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers',
+    ask: (view, pod) =>
+      absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers, and one is away',
     except: [...ORDERED, ...PLAIN, 'Adopt'],
     isPassing: true,
   },
@@ -151,7 +152,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   Untried: { ask: whyUntried, except: [...ORDERED, 'Revive'], isPassing: true },
   Unlocked: { ask: whyUnlocked, except: [...ORDERED, ...PLAIN, 'Adopt'], isPassing: true },
   SiteUnread: {
-    ask: (view, pod) => obstaclesAt(view, pod) === undefined && 'its node and volumes have not been read',
+    ask: (view, pod) => obstaclesAt(view, pod) === undefined && "the pod's node and volumes have not been read yet",
     except: LEAVING,
     isPassing: true,
   },
@@ -191,28 +192,36 @@ const ALLOW_BUDGET: Advice = {
 function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection | undefined {
   if (spec.protection?.injectRestore !== true)
     return { message: 'spec.protection.injectRestore is off', advice: INJECT_RESTORE };
-  if (mayChange === false) return { message: 'it has no permission to change pods', advice: CHECK };
+  if (mayChange === false) return { message: 'the operator has no permission to change pods', advice: CHECK };
   // The operator needs either its budget or its webhook. Otherwise nothing keeps a drain from evicting a second pod
   // during the restart.
   if (evictionWebhook?.kind === 'Unavailable')
-    return { message: 'neither its PodDisruptionBudget nor its webhook holds drains back', advice: CHECK };
+    return {
+      message:
+        "neither the operator's PodDisruptionBudget nor its webhook would keep a drain from evicting a second pod",
+      advice: CHECK,
+    };
   const hasBudget = spec.source.kind === 'pods' && spec.source.disruptionBudget;
-  return hasBudget ? undefined : { message: 'it has no PodDisruptionBudget of its own', advice: ALLOW_BUDGET };
+  return hasBudget
+    ? undefined
+    : { message: 'the operator has no PodDisruptionBudget of its own', advice: ALLOW_BUDGET };
 }
 
 function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
   const holdsDrains = evictionWebhook === undefined ? budgets?.own !== undefined : evictionWebhook.kind === 'Answers';
-  return !holdsDrains && 'nothing holds drains back yet';
+  return !holdsDrains && 'nothing keeps a drain from evicting a second pod yet';
 }
 
 function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {
   const why = nameFinding(doubtAboutSuccessor(view)) ?? whyNoRestore(view, pod);
-  return why === undefined ? undefined : { ...why, message: `its data would be deleted with it, and ${why.message}` };
+  return why === undefined
+    ? undefined
+    : { ...why, message: `its data would be deleted with the pod, and ${why.message}` };
 }
 
 function whyNotItsTurn({ pods, nowMs }: GateView, pod: Pod): string | undefined {
   const rival = rivalOf(pods, pod, nowMs);
-  return rival === undefined ? undefined : `pod ${rival.metadata.name} is about to go`;
+  return rival === undefined ? undefined : `pod ${rival.metadata.name} is about to be evicted or deleted`;
 }
 
 function nameFinding(finding: Doubt | undefined): Objection | undefined {

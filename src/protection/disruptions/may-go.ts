@@ -30,7 +30,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   const { timelines, conditions } = view.status;
   const lacksQuorum =
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
-  if (!keepsDisk && lacksQuorum) return 'timelines have no majority, and its disk may have their last copy';
+  if (!keepsDisk && lacksQuorum)
+    return "some timelines have no majority, and this safekeeper's disk may have their last copy";
   // Require the other pods to be verified only if this pod is verified itself. Otherwise two safekeepers with bad
   // replicas would wait for each other, even if they share no timeline that needs them.
   return objection(view, id, isVerified(view, pod));
@@ -44,12 +45,15 @@ export function objectionToAny(view: ClusterView): string | undefined {
 /** Why the safekeeper's disk must not be given up. All other safekeepers have to be complete first. */
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
-  if (unproven !== undefined) return `safekeeper ${unproven} has not shown all its replicas`;
+  if (unproven !== undefined) return `safekeeper ${unproven} has not been seen with all its replicas yet`;
   const known = new Set([...view.identities, ...(view.status.safekeepers ?? [])].map((each) => each.id));
   if (known.size < USUAL_MEMBER_COUNT && view.spec.protection?.acceptedFindings?.includes('TooFewSafekeepers') !== true)
-    return 'fewer than three safekeepers are known, so its disk may have the last copy';
-  if (mayHaveAllTimelines(view, id)) return 'the other safekeepers have no timeline, and its disk was never read';
-  return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
+    return "fewer than three safekeepers are known, so this safekeeper's disk may have the last copy of the WAL";
+  if (mayHaveAllTimelines(view, id))
+    return "the other safekeepers have no timeline, and this safekeeper's disk was never read";
+  return view.status.missing === undefined
+    ? undefined
+    : "some timelines are missing, and this safekeeper's disk may have their last copy";
 }
 
 /**
@@ -79,8 +83,9 @@ export function holdOf(view: ClusterView): Hold | undefined {
 function objection(view: ClusterView, id: number | undefined, awaitsVerification: boolean): string | undefined {
   const { maintenance } = view.status;
   const [absent] = absentIds(view, id);
-  if (absent !== undefined) return `safekeeper ${absent} has no ready pod that the operator has read`;
-  if (findMissingPod(view.status.protection) !== undefined) return 'a safekeeper that was never seen has no pod';
+  if (absent !== undefined) return `safekeeper ${absent} has no ready pod that responds to the operator`;
+  if (findMissingPod(view.status.protection) !== undefined)
+    return 'the pod of a safekeeper is missing, and the operator has never seen that safekeeper';
   if (maintenance === undefined) return 'the operator has not read the timelines';
   if (!maintenance.allowed && (id === undefined || maintenance.needed?.includes(id) !== false))
     return describeMaintenanceBlockers(maintenance);
@@ -91,7 +96,7 @@ function objection(view: ClusterView, id: number | undefined, awaitsVerification
   const [unverified] = awaitsVerification ? othersWithout(view, id, isProven) : [];
   return unverified === undefined
     ? undefined
-    : `safekeeper ${unverified} has not shown all its replicas since it started`;
+    : `safekeeper ${unverified} has not been seen with all its replicas since it started`;
 }
 
 /** The safekeepers, other than `id`, that timelines depend on and that are not serving now. */

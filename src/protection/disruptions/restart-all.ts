@@ -44,7 +44,9 @@ export function planRestartOfAll(view: GateView): RestartOfAll {
 function ofCluster({ status, spec }: GateView, pods: readonly Pod[]): Blocker[] {
   if (pods.length === 0) return [passing('PodMissing', 'no safekeeper has a pod')];
   if (findMissingPod(status.protection) !== undefined)
-    return [passing('PodMissing', 'a safekeeper that was never seen has no pod')];
+    return [
+      passing('PodMissing', 'the pod of a safekeeper is missing, and the operator has never seen that safekeeper'),
+    ];
   if (status.maintenance === undefined) return [passing('Needed', 'the operator has not read the timelines')];
   // Wait for migrations. If a safekeeper is away when it should give up a timeline, the storage controller deletes its
   // replica later, and with it the timeline's WAL in remote storage.

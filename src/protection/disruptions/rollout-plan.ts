@@ -81,7 +81,10 @@ export function whyNoTurn(view: RolloutView): string | undefined {
     about(isTerminating, 'is terminating') ??
     about((pod) => idOf(view, pod) === undefined, 'has not responded') ??
     about((pod) => !isReady(pod) && view.rolloutStates.get(pod) !== 'Outdated', 'is not ready') ??
-    about((pod) => isNeeded(pod) && !isVerified(view, pod), 'lacks a replica or a compute') ??
+    about(
+      (pod) => isNeeded(pod) && !isVerified(view, pod),
+      'lacks a replica, or a compute does not stream to it yet',
+    ) ??
     about((pod) => view.rolloutStates.get(pod) === 'Unproven', 'has not been ready for minReadySeconds')
   );
 }

@@ -88,7 +88,7 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
   const its = `its node ${node.metadata.name}`;
   const whyNot = (each: Pod, ...more: Pod[]) => whyNotOn(each, node, { nodes, pods: [...neighbours, ...more] });
   const isMatched = volumes.every(({ spec }) => matchesNode(spec?.nodeAffinity?.required, node));
-  const why = whyNot(next) ?? (isMatched ? undefined : 'no longer matches its volume');
+  const why = whyNot(next) ?? (isMatched ? undefined : "no longer matches the node affinity of the pod's volume");
   if (why !== undefined) {
     const isBound =
       fitsNoNode(next, site) ||
@@ -115,7 +115,7 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
   const { namespace, name } = rival.metadata;
   return [
     {
-      message: `pod ${namespace}/${name} waits for a node, and could take its place on ${its}`,
+      message: `pod ${namespace}/${name} waits for a node, and could take this pod's place on ${its}`,
       advice: { text: 'Make room for that pod elsewhere' },
       isCertain: false,
     },

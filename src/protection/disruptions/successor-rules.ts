@@ -56,7 +56,7 @@ export function whyRefused(view: SuccessorView, pod: Pod) {
     kind === 'PodRefused' ||
     (kind === 'RestoreRefused' && !isWithheld(view, pod)) ||
     (kind === 'NotInjected' && view.spec.protection?.failurePolicy === 'Fail');
-  return isRefused ? { message: 'the new pod would be refused', advice: CHECK } : undefined;
+  return isRefused ? { message: 'the API server would refuse the new pod', advice: CHECK } : undefined;
 }
 
 export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; advice: Advice } | undefined {
@@ -86,7 +86,7 @@ export function whyUntried(view: SuccessorView, pod: Pod): string | false {
 }
 
 export function whyUnproven(view: SuccessorView, pod: Pod): string | false {
-  return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that the new pod is admitted';
+  return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that the API server accepts the new pod';
 }
 
 function admissionOf(view: SuccessorView, pod: Pod) {

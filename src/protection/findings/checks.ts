@@ -71,18 +71,20 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const reason = first === undefined ? 'BudgetRefused' : 'ForeignBudget';
   if (evictionWebhook?.kind === 'Untried' && !isAccepted(spec, { reason }))
     return [
-      finding('Undetermined', 'The webhook has not been tried with an eviction yet.', {
+      finding('Undetermined', 'The operator has not tested yet whether its webhook is asked about evictions.', {
         text: 'Check again in a moment',
       }),
     ];
   const cause =
     first === undefined
-      ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may take a needed safekeeper.`
-      : `PodDisruptionBudget ${first.metadata.name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy.`;
+      ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may evict a safekeeper that timelines need.`
+      : `PodDisruptionBudget ${first.metadata.name} is used instead of the operator's own budget, and counts a ready pod with an empty disk as healthy.`;
   const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
   const message = `${cause} The webhook does not guard evictions either${why}, so the operator repairs no pod.`;
   const other =
-    first === undefined ? "exempt the operator's budget from that policy" : 'turn that budget off where it is created';
+    first === undefined
+      ? "exempt the operator's budget from that policy"
+      : 'turn that budget off in the chart or operator that creates it';
   return [
     finding(reason, message, [
       { text: `Run the operator with its webhook, or ${other}` },
@@ -172,10 +174,10 @@ function checkAbsence(evidence: Evidence): Finding[] {
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
   const absent = spec.source.kind === 'pods' ? ids.filter((id) => !hasPod(id)) : [];
-  const message = `There is no scheduled pod of ${nameAll('safekeeper', absent)} that could be checked.`;
+  const message = `Cannot check ${nameAll('safekeeper', absent)} without a pod that is scheduled on a node.`;
   if (absent.length > 0) return [finding('Undetermined', message, { text: 'The condition Ready says why' })];
   const silent = ids.filter((id) => status.safekeepers?.some((each) => each.id === id && !each.reachable) === true);
-  const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, and a refill might not either.`;
+  const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, so a pod that refills its disk might get none either.`;
   return silent.length === 0 ? [] : [finding('Undetermined', silence, { text: 'The condition Ready says why' })];
 }
 
@@ -217,7 +219,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
   // No finding if `restore` can stream the WAL, because a stream has no limit on segments.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
-  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
+  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but one safekeeper can copy at most ${limits.snapshotSegmentCountMax} from another.`;
   const lead = 'Give the safekeepers --remote-storage, or';
   const advice = hasRestore
     ? [
@@ -256,7 +258,7 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
-        `The rollout of ${names} is left to their StatefulSet: without a rollingUpdate block it would bring a broken pod back in the old version.`,
+        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so under the guard it would create a broken pod again in the old version.`,
         { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),
@@ -287,14 +289,16 @@ function checkSpread(evidence: Evidence): Finding[] {
   return findingFor(
     pods.filter(({ spec }) => spec.nodeName !== undefined && !zones.has(spec.nodeName)),
     (names) =>
-      finding('Undetermined', `Cannot determine the zones of ${names}.`, { text: 'Grant the permission to get nodes' }),
+      finding('Undetermined', `Cannot determine the zones of ${names}.`, {
+        text: 'Grant the operator the permission to get nodes',
+      }),
   );
 }
 
 function spreadOrAccept(evidence: Evidence, reason: string): Advice {
   const acceptedFindings = [...new Set([...(evidence.spec.protection?.acceptedFindings ?? []), reason])];
   return {
-    text: 'Spread the pods with topologySpreadConstraints or podAntiAffinity, or accept it',
+    text: 'Spread the pods with topologySpreadConstraints or podAntiAffinity, or accept the risk',
     action: setting({ acceptedFindings }),
   };
 }
@@ -318,7 +322,7 @@ function findMajority(evidence: Evidence, placeOf: (pod: Pod) => string | undefi
 function checkPostgres({ surveys }: Evidence): Finding[] {
   const [first] = [...surveys.values()].flatMap(({ timelines }) => timelines?.unreadable ?? []);
   if (first === undefined) return [];
-  const message = `Timeline ${first.name} is of Postgres ${Math.floor(first.pgVersion / 10_000)}, and the restore container reads only the WAL of ${POSTGRES_VERSIONS}: a lost replica would stay sealed.`;
+  const message = `Timeline ${first.name} uses Postgres ${Math.floor(first.pgVersion / 10_000)}, and the restore container reads only the WAL of ${POSTGRES_VERSIONS}: a lost replica would stay sealed.`;
   return [
     finding('PostgresVersionUnknown', message, { text: 'Upgrade the operator to a release that knows this version' }),
   ];
@@ -339,9 +343,13 @@ function checkVersions(evidence: Evidence): Finding[] {
       unread.map((id) => surveys.get(id)?.problem).find((problem) => problem !== undefined) ?? 'no response yet';
     const who = all.length === 0 ? 'the safekeepers' : `safekeeper ${unread.join(', ')}`;
     findings.push(
-      finding('Undetermined', `Cannot determine the version, generations and amount of WAL of ${who}: ${why}.`, {
-        text: 'Check again when the SafekeeperCluster is Ready',
-      }),
+      finding(
+        'Undetermined',
+        `Cannot determine the version, the use of membership generations and the amount of WAL of ${who}: ${why}.`,
+        {
+          text: 'Check again when the SafekeeperCluster is Ready',
+        },
+      ),
     );
   }
   return findings;

@@ -16,9 +16,9 @@ const READING_REVISION = 2;
  */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
-  const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, a volume that went back in time could vote`;
+  const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, restore could then miss a rolled-back volume.`;
   if (findCondition(status.conditions, 'RecordsIncomplete') !== undefined) {
-    const message = `${risk}, because the operator cannot write its ledger.`;
+    const message = `The operator cannot write the ConfigMaps with the timelines' positions. ${risk}`;
     return [finding('RecordsIncomplete', message, { text: 'The condition RecordsIncomplete says why' })];
   }
   return findingFor(
@@ -26,7 +26,7 @@ export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
     (names) =>
       finding(
         'RecordsIncomplete',
-        `${risk}, because the restore container of ${names} does not read the ledger.`,
+        `The restore container of ${names} does not read the ConfigMaps with the timelines' positions. ${risk}`,
         APPLY_PATCHES,
       ),
   );

@@ -64,7 +64,9 @@ function checkContainer(evidence: Evidence): Finding[] {
     return [finding('Undetermined', message, { text: 'Use spec.discovery for safekeepers in pods' })];
   }
   const why =
-    need === 'NoGenerations' ? 'timelines have no membership generations' : 'membership generations were not seen';
+    need === 'NoGenerations'
+      ? 'timelines have no membership generations'
+      : 'the timelines are not known to have membership generations';
   const describe = (what: string, fix: Steps) =>
     finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
@@ -81,27 +83,29 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
   const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
   if (protection?.injectRestore === true && obstacle !== undefined)
     return [
-      { text: `The operator does not restart them, because ${obstacle}` },
+      { text: `The operator does not restart these pods, because ${obstacle}` },
       restartOne(evidence, 'Restart one, and check again when it is back', pods),
     ];
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
   if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
     return [
-      { text: 'The operator restarts none, because it may not try the new pods in a dry run' },
+      { text: 'The operator restarts no pod, because it is not allowed to try the new pods in a dry run' },
       ...adviseTrial(evidence),
     ];
   if (protection?.injectRestore === true && protection.restartPods === true)
-    return { text: 'The operator restarts them, one at a time. status.protection.nextRestart says what it waits for' };
+    return {
+      text: 'The operator restarts these pods, one at a time. status.protection.nextRestart says what it waits for',
+    };
   return {
-    text: 'Let the operator restart them, one at a time',
+    text: 'Let the operator restart the pods, one at a time',
     action: setting({ injectRestore: true, restartPods: true }),
   };
 }
 
 function adviseTrial(evidence: Evidence): Advice[] {
   return [
-    { text: "Exempt the operator's service account" },
-    restartOne(evidence, 'Or show that real pods are admitted by restarting one'),
+    { text: "Exempt the operator's service account from the policy that refuses its dry runs" },
+    restartOne(evidence, 'Or restart one pod, to show that the API server accepts real pods'),
   ];
 }
 
@@ -121,7 +125,9 @@ function checkAdmission(evidence: Evidence): Finding[] {
 function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal): Finding | undefined {
   if (admission === undefined)
     return evidence.registration?.problem === undefined
-      ? finding('Undetermined', `The next pod of ${of} has not been tried yet.`, { text: 'Check again in a moment' })
+      ? finding('Undetermined', `The next pod of ${of} has not been tried yet in a dry run.`, {
+          text: 'Check again in a moment',
+        })
       : undefined;
   switch (admission.kind) {
     case 'Admitted':
@@ -135,22 +141,25 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
         admission.message.includes('exceeded quota')
           ? { text: 'Raise the quota, or let the pods request less' }
           : {
-              text: "Make the pod template and the policy agree. If the policy depends on who creates the pod, exempt the operator's service account",
+              text: "Change the pod template, or the policy that refuses it. If the policy depends on who creates the pod, exempt the operator's service account",
             },
       );
     case 'NotAllowed':
       return finding(
         'Undetermined',
-        `The operator may not try the next pod of ${of} in a dry run, which says nothing about real pods: ${admission.message}.`,
+        `The operator is not allowed to try the next pod of ${of} in a dry run, so it cannot tell whether real pods are accepted: ${admission.message}.`,
         adviseTrial(evidence),
       );
     case 'RestoreRefused':
       return restoreRefused(evidence, of, next, admission.message);
     case 'Unknown': {
       const fix = admission.isForbidden
-        ? [{ text: 'Allow dry runs of pods and lists of quotas' }, APPLY_MANIFESTS]
+        ? [
+            { text: "Allow dry runs of pods, and listing ResourceQuotas, for the operator's service account" },
+            APPLY_MANIFESTS,
+          ]
         : { text: 'The operator tries again' };
-      return finding('Undetermined', `Cannot try the next pod of ${of}: ${admission.message}.`, fix);
+      return finding('Undetermined', `Cannot try the next pod of ${of} in a dry run: ${admission.message}.`, fix);
     }
   }
 }
@@ -164,7 +173,9 @@ function webhookNotCalled(evidence: Evidence, byPolicy = false): Finding {
     ? finding(
         'WebhookUnavailable',
         `${effect}: the webhook's certificate expired at ${formatTimestamp(certificateExpiresAtMs)}.`,
-        { text: `Renew it in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret` },
+        {
+          text: `Renew the certificate in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret`,
+        },
       )
     : finding('WebhookUnavailable', `${effect}: the API server did not reach the webhook in a dry run.`, {
         text: `Let the API server reach port 9443 of the operator's pods in namespace ${operator?.namespace}. Check firewalls, NetworkPolicies, the webhook's Service and the names in its certificate`,
@@ -179,7 +190,7 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
     `The API server refuses the next pod of ${of} because of its restore container: ${refusal}.${withheldNote(evidence)}`,
     isRoot
       ? {
-          text: "It starts as root, because the pod names no user. Name the safekeepers' user",
+          text: "That container starts as root, because the pod names no user. Set runAsUser to the safekeepers' user",
           action: setting({ runAsUser: NEON_USER }),
         }
       : { text: "Allow that container, with the operator's image, in the policy" },
@@ -188,7 +199,7 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
 
 function withheldNote({ withheld }: Evidence): string {
   const whose = withheld?.safekeepers === undefined ? '' : ` of ${nameAll('safekeeper', withheld.safekeepers)}`;
-  return withheld === undefined ? '' : ` New pods${whose} start without that container.`;
+  return withheld === undefined ? '' : ` New pods${whose} start without the restore container.`;
 }
 
 function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
@@ -235,7 +246,7 @@ function checkImage(evidence: Evidence): Finding[] {
   if (image === undefined) return [];
   const message = `${stuck.length > 0 ? `${namePods(stuck)} cannot` : 'A pod could not'} pull the operator's image ${image}.${withheldNote(evidence)}`;
   const fix = {
-    text: `Create a pull secret in namespace ${namespace}, and name it`,
+    text: `Create a pull secret in namespace ${namespace}, and name it in the spec`,
     action: setting({ imagePullSecrets: [{ name: 'NAME' }] }),
   };
   const restart = stuck.length > 0 ? [restartOne(evidence, 'Then restart each pod that waits', stuck)] : [];
@@ -245,14 +256,16 @@ function checkImage(evidence: Evidence): Finding[] {
 export function pullSecretMissing(evidence: Evidence, name: string): Finding {
   const { operator, spec } = evidence;
   const copy: Advice = {
-    text: 'Copy it',
+    text: 'Copy that Secret',
     action: { kind: 'CopyPullSecret', secret: name, from: operator?.namespace ?? '' },
   };
   const isNamed = spec.protection?.imagePullSecrets?.some((each) => each.name === name) === true;
-  const naming = isNamed ? [] : [{ text: 'Then name it', action: setting({ imagePullSecrets: [{ name }] }) }];
+  const naming = isNamed
+    ? []
+    : [{ text: 'Then name it in the spec', action: setting({ imagePullSecrets: [{ name }] }) }];
   return finding(
     'ImageNotPullable',
-    `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have none for it.${withheldNote(evidence)}`,
+    `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have no pull secret for that image.${withheldNote(evidence)}`,
     [copy, ...naming, { text: 'If the image needs none, set spec.protection.imagePullSecrets to []' }],
   );
 }
@@ -274,7 +287,10 @@ function checkNetwork(evidence: Evidence): Finding[] {
     const message = `Cannot determine whether NetworkPolicy ${doubtful.metadata.name} lets the restore container reach its peers (port ${port}): only a rule for IP addresses or for labels of namespaces could allow that.`;
     return [finding('Undetermined', message, APPLY_MANIFESTS)];
   }
-  const who = forOperator === undefined ? 'the restore container from its peers' : 'the operator from the safekeepers';
+  const who =
+    forOperator === undefined
+      ? 'the restore container from reaching its peers'
+      : 'the operator from reaching the safekeepers';
   return [
     finding(
       'NetworkPolicyMissing',
@@ -301,7 +317,7 @@ function checkStarts(evidence: Evidence): Finding[] {
     const { problem, proof } = restoreReport(pod) ?? {};
     const whose = `The restore container of ${namePods([pod])}`;
     if (problem !== undefined)
-      return finding('RestoreMisconfigured', `${whose} could not refill its disk: ${problem}.`, [
+      return finding('RestoreMisconfigured', `${whose} would be unable to refill a lost disk: ${problem}.`, [
         { text: 'Correct that' },
         restartOne(evidence, 'Then restart the pod', [pod]),
       ]);
@@ -340,7 +356,9 @@ function checkProof(evidence: Evidence): Finding[] {
   const restart = () => restartOne(evidence, 'Restart one pod');
   if (!hasReachedPeers(evidence)) {
     const own =
-      spec.protection?.restartPods === true ? [{ text: 'The operator restarts a pod, at most once a day' }] : [];
+      spec.protection?.restartPods === true
+        ? [{ text: 'The operator restarts a pod to test that, at most once a day' }]
+        : [];
     const later = { text: 'This can be tested only once there is a timeline' };
     const fix = isNewCluster(evidence) ? later : [...own, restart()];
     return [finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix)];

@@ -85,7 +85,7 @@ export class Registrar {
     if (problem !== undefined || evidence.rehearsals?.some((each) => each.admission?.kind === 'NotInjected') === true)
       this.held.noteOutage();
     else if (inject !== undefined)
-      await attempt(round, 'have refused pods created', () =>
+      await attempt(round, 'make workloads retry the pods that were refused', () =>
         this.held.wake(evidence.namespace, inject.selector, round.signal),
       );
     if (webhook !== undefined && problem === undefined)

@@ -161,7 +161,7 @@ export class DeadNodes {
       round.findings.push(
         finding(
           'PermissionMissing',
-          'The operator may not replace volumes, as replaceVolumesAfter asks.',
+          'replaceVolumesAfter is set, but the operator has no permission to replace volumes.',
           APPLY_MANIFESTS,
         ),
       );
@@ -189,7 +189,7 @@ export class DeadNodes {
     this.tell(round, {
       type: 'Normal',
       reason: 'ReplacingVolume',
-      message: `For a new disk of safekeeper ${id}: ${done}.`,
+      message: `To give safekeeper ${id} a new disk: ${done}.`,
     });
     return result;
   }

@@ -157,7 +157,7 @@ function whyNotYet(facts: DiskFacts): string | undefined {
   );
   return waiting === undefined
     ? undefined
-    : `pod ${waiting.metadata.name} has no node for its new disk yet, and both could get the same`;
+    : `pod ${waiting.metadata.name} also has a new disk and no node yet, so both pods could land on one node`;
 }
 
 /** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */
@@ -183,7 +183,9 @@ export function whyIndispensable(view: ClusterView, id: number): string | undefi
 
 function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefined {
   const isSpare = status.maintenance?.allowed === true || status.maintenance?.needed?.includes(id) === false;
-  return isSpare && status.timelines?.unavailable === undefined ? undefined : 'timelines cannot do without it';
+  return isSpare && status.timelines?.unavailable === undefined
+    ? undefined
+    : 'some timelines still need this safekeeper';
 }
 
 /**
@@ -197,12 +199,12 @@ function whyAlive(facts: DiskFacts): Objection | undefined {
     return { why: `safekeeper ${id} still runs on node ${outage.node ?? '(unknown)'}: ${outage.signOfLife}` };
   const responds = view.status.safekeepers?.some((each) => each.id === id && each.reachable) === true;
   if (responds || (isHomeUp(facts) && pods.some((pod) => isReady(pod) || entryOf(view, pod)?.reachable === true)))
-    return { why: `safekeeper ${id} runs, so its disk is there` };
+    return { why: `safekeeper ${id} runs, so its disk is not lost` };
   const hasKubelet =
     isHomeUp(facts) && (outage === undefined || outage.state === 'Cordoned' || outage.backSince !== undefined);
   return hasKubelet || outage?.silentSince !== undefined
     ? undefined
-    : { why: `the operator has not found safekeeper ${id} silent yet`, reason: 'NotSilent' };
+    : { why: `the operator has not confirmed yet that safekeeper ${id} has stopped responding`, reason: 'NotSilent' };
 }
 
 function isHomeUp(facts: DiskFacts): boolean {
@@ -225,7 +227,7 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   const { view, id, operator, volume, nodes } = facts;
   if (operator === undefined) return undefined;
   const home = nodeOfVolume(volume, nodes);
-  if (home === undefined) return 'it is not bound to a node, so it can move with its pod';
+  if (home === undefined) return 'the volume is not bound to a node, so it can move with its pod';
   if (!podsOf(view, id).every(hasTemplate)) return 'its pod has no StatefulSet or Deployment';
   if (view.spec.recovery.mode !== 'Automatic') return 'spec.recovery.mode is not Automatic';
   if (isUnderWay(view.status.protection?.repair) && view.status.protection?.repair?.safekeeper !== id)
@@ -289,7 +291,9 @@ function whyTooSoon(facts: DiskFacts): string | undefined {
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,
   );
-  return last === undefined ? undefined : `it replaces one volume an hour, and the last one was at ${last.decidedAt}`;
+  return last === undefined
+    ? undefined
+    : `the operator replaces at most one volume an hour, and the last one was at ${last.decidedAt}`;
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {

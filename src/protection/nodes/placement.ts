@@ -47,7 +47,7 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   if (canSteer && fitting.some(isFree))
     return ok(facts.autoscaler === 'Karpenter' ? forAutoscalers(facts, placement) : placement);
   if (canSteer && mayAwaitNode(facts, claim)) return ok(forAutoscalers(facts, placement));
-  if (fitting.length === 0) return err({ why: 'no ready node fits its pod and has a volume for it. Add a node' });
+  if (fitting.length === 0) return err({ why: 'no ready node can take both the new pod and a new volume. Add a node' });
   const reachable = isFirstToBind ? facts.nodes.filter((node) => hasVolume(facts, claim, node)) : fitting;
   const wrong = reachable.find((node) => !isFree(node) || !fitting.includes(node));
   if (wrong === undefined) return ok(ANYWHERE);
@@ -57,7 +57,7 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
   const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
-    ? `its new volume may be on node ${wrong.metadata.name}. Use a StorageClass with WaitForFirstConsumer`
+    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod cannot or should not run. Use a StorageClass with WaitForFirstConsumer`
     : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
   return err({ why, finding: reason });
 }
@@ -128,7 +128,7 @@ function whyTied(facts: DiskFacts): string | undefined {
   for (const claim of facts.otherClaims) {
     const node = nodeOfVolume(volumeOf(facts, claim), facts.nodes);
     if (node !== undefined)
-      return `claim ${claim.metadata.name} also ties its pod to node ${node}. If you can spare its data, delete that claim, and create it again unless a StatefulSet does`;
+      return `claim ${claim.metadata.name} also ties the pod to node ${node}. If you do not need that claim's data, delete that claim, and create it again unless a StatefulSet does`;
   }
   return undefined;
 }

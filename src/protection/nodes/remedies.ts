@@ -83,7 +83,7 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   // rebooting nodes, because their disks may bring the missing commits back.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
-    const heldBy = `the node of safekeeper ${awaited} may only be rebooting, and gets ${REBOOT_MS / 60_000} minutes for that`;
+    const heldBy = `the node of safekeeper ${awaited} may only be rebooting, so it gets ${REBOOT_MS / 60_000} minutes to come back`;
     return { remedy: 'BringBack', heldBy: facts.outage.heldBy ?? heldBy };
   }
   const isPlaceUnchecked = facts.surroundings === undefined || facts.disk === undefined || undefined;
@@ -178,7 +178,7 @@ function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | 
   for (const { metadata } of [...forced, disk?.claim ?? []].flat()) {
     const finalizer = metadata.finalizers?.find((each) => each !== 'kubernetes.io/pvc-protection');
     if (finalizer !== undefined && view.nowMs - Date.parse(metadata.deletionTimestamp ?? '') >= SETTLING_MS)
-      return `the finalizer ${finalizer} keeps ${metadata === disk?.claim?.metadata ? 'claim' : 'pod'} ${metadata.name}`;
+      return `the finalizer ${finalizer} blocks the deletion of ${metadata === disk?.claim?.metadata ? 'claim' : 'pod'} ${metadata.name}`;
   }
   return undefined;
 }

@@ -5,7 +5,7 @@ import { hasTemplate, type Pod } from './pod.ts';
 import type { Advice } from '../../domain/advice.ts';
 
 export const USE_WORKLOAD: Advice = {
-  text: 'For restarts, let a StatefulSet or Deployment own the pod, with the same volume',
+  text: 'To allow restarts, let a StatefulSet or Deployment own the pod, with the same volume',
 };
 
 /**
@@ -17,12 +17,12 @@ export function whyNotRestartable(view: ClusterView, pod: Pod): { message: strin
   if (!isPersistent(layoutOf(pod, view.identities)))
     return {
       message: 'its data is on no persistent volume',
-      advice: { text: 'See how to give it one', action: { kind: 'Check' } },
+      advice: { text: 'See how to give the pod a persistent volume', action: { kind: 'Check' } },
     };
   return findRestore(pod) === undefined || readsRoster(pod)
     ? undefined
     : {
-        message: 'its restore container reads no roster',
+        message: "its restore container does not read the operator's annotation",
         advice: { text: 'With spec.protection.injectRestore on, take that container out of the pod template' },
       };
 }

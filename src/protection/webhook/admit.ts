@@ -98,7 +98,7 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {
       patch: [],
-      warning: `The pod gets no restore container, which would keep it from starting (${withheld.reason}).`,
+      warning: `The pod gets no restore container, because that container would keep it from starting (${withheld.reason}).`,
     };
   const injection = injectionFor(view, pod, image);
   if (!injection.ok) return { patch: [], warning: `The pod gets no restore container: ${injection.error.message}.` };

@@ -41,7 +41,7 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
       (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
       (error: unknown) => {
         const isBad = error instanceof SyntaxError || (error instanceof Failure && BAD_REQUESTS.has(error.reason));
-        if (!isBad) options.log.warn({ error: describeError(error) }, 'Pod not reviewed');
+        if (!isBad) options.log.warn({ error: describeError(error) }, 'The webhook could not review a new pod');
         response.writeHead(isBad ? 400 : 500).end(isBad ? EXPECTED : "see the operator's log");
       },
     );
@@ -123,7 +123,7 @@ async function answerEviction(
     const eviction = { pod: name, isDryRun, nowMs: clock.wallTimeMs() };
     objection = view === undefined ? undefined : await reviewEviction(client, view, eviction, deadline.signal);
   } catch (error) {
-    log.warn({ pod: name, error: describeError(error) }, 'Eviction not reviewed');
+    log.warn({ pod: name, error: describeError(error) }, 'The webhook could not review an eviction');
     // Allow the eviction after `Forbidden`: an operator that has lost its permissions must not block drains for good.
     objection = isApiError(error, 'Forbidden') ? undefined : 'the operator could not read the safekeepers';
   }

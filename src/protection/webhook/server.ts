@@ -65,7 +65,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
 
   caBundle(): string {
     if (this.server !== undefined && this.certificate !== undefined) return this.certificate.ca;
-    throw new Failure('WebhookUnavailable', this.problem ?? 'it is starting');
+    throw new Failure('WebhookUnavailable', this.problem ?? 'the webhook is starting');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -151,7 +151,8 @@ export class Ownership {
     if (this.hasLists === areOffered) return;
     this.hasLists = areOffered;
     const { log } = this.options;
-    if (!areOffered) log.info('Storage controller has no lists: it is asked about each lost replica');
+    if (!areOffered)
+      log.info('The storage controller cannot list timelines, so it is asked about each lost replica separately');
   }
 
   private reportMissing(scope: TokenScope): void {
@@ -159,7 +160,10 @@ export class Ownership {
     this.missingScopes.add(scope);
     const { log } = this.options;
     const lacks = scope === 'admin' ? 'where a timeline belongs' : 'whether a timeline was deleted';
-    log.warn({ scope }, `Token for the storage controller lacks a scope: it cannot be asked ${lacks}`);
+    log.warn(
+      { scope },
+      `The token for the storage controller lacks a scope, so the controller cannot be asked ${lacks}`,
+    );
   }
 
   private takeProblem(): OwnershipProblem | undefined {

@@ -44,7 +44,10 @@ export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerC
     } catch (error) {
       signal.throwIfAborted();
       if (isApiError(error, 'NotFound')) return 'NotFound';
-      warnOnce({ claim, problem: describeError(error) }, 'it is not known whether a peer has a disk');
+      warnOnce(
+        { claim, problem: describeError(error) },
+        'cannot read the PVC of a peer, so it is not known whether that peer has a disk',
+      );
       return 'Unknown';
     }
   };
@@ -52,13 +55,13 @@ export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerC
   /** Whether a claim that does not exist means that this peer has no disk. */
   const isTemplateRightFor = async (url: string, signal: AbortSignal): Promise<boolean> => {
     if (ownUrl === undefined) {
-      warnOnce({}, 'every unreachable peer is waited for: --peer-claim needs --own-url, to check the name of a PVC');
+      warnOnce({}, '--peer-claim is ignored without --own-url, so restore waits for every unreachable peer');
       return false;
     }
     const own = splitHost(ownUrl);
     if (splitHost(url).rest !== own.rest) {
       const message =
-        'an unreachable peer is waited for: its address and --own-url differ in more than the name of the pod';
+        "--peer-claim is ignored for a peer whose address differs from --own-url in more than the pod's name, so restore waits for that peer";
       warnOnce({ peer: url, ownUrl }, message);
       return false;
     }
@@ -66,7 +69,7 @@ export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerC
     const answer = await lookUp(claim, signal);
     if (answer === 'NotFound') {
       const message =
-        'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such PVC';
+        "--peer-claim does not match this safekeeper's own PVC and is ignored, so restore waits for every unreachable peer";
       warnOnce({ claim, namespace: await namespaceOf() }, message);
     }
     return answer === 'Exists';

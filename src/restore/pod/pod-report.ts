@@ -26,7 +26,7 @@ export class PodReport {
   }
 
   readonly addProblem = (problem: string): void => {
-    this.log.warn({ problem }, 'this command could not refill the disk after a loss');
+    this.log.warn({ problem }, 'as it is set up, restore would be unable to refill a lost disk');
     this.problem ??= problem.slice(0, PROBLEM_LENGTH_MAX);
   };
 

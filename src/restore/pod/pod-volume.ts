@@ -33,7 +33,9 @@ export async function prepareVolume(dataDirectory: string, onProblem: (problem: 
     await mkdir(dataDirectory, { recursive: true });
   }
   await access(dataDirectory, constants.W_OK).catch((error: unknown) =>
-    onProblem(`it cannot write there (${describeError(error)}): give it the safekeeper's runAsUser`),
+    onProblem(
+      `restore cannot write to the data directory (${describeError(error)}): give its container the safekeeper's runAsUser`,
+    ),
   );
   return true;
 }

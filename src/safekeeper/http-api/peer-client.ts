@@ -34,12 +34,18 @@ export class PeerClient extends WalClient {
     }
     if (stream.headers['transfer-encoding'] === undefined && stream.headers['content-length'] === undefined) {
       stream.body.destroy();
-      throw new Failure('UnexpectedAnswer', `${this.url}: the snapshot is not framed, a cut could not be seen`);
+      throw new Failure(
+        'UnexpectedAnswer',
+        `${this.url}: the snapshot has neither a length nor chunks, so a truncated one could not be noticed`,
+      );
     }
     const sent = stream.headers['content-encoding'];
     if (sent !== undefined && sent !== coding) {
       stream.body.destroy();
-      throw new Failure('UnexpectedAnswer', `${this.url}: nobody asked for the content coding ${String(sent)}`);
+      throw new Failure(
+        'UnexpectedAnswer',
+        `${this.url}: the response has the content coding ${String(sent)}, which was not requested`,
+      );
     }
     return { ...stream, isCoded: sent !== undefined };
   }

@@ -51,7 +51,7 @@ export async function pushWal(connection: WalConnection, token: string | undefin
 async function receive(messages: Messages): Promise<Buffer> {
   const { kind, sizeBytes } = await messages.next();
   if (kind !== 'd' || sizeBytes > RESPONSE_BYTES_MAX)
-    throw new Failure('WalNotStreamed', 'the safekeeper takes no WAL');
+    throw new Failure('WalNotStreamed', 'the safekeeper does not accept the WAL');
   return await messages.take(sizeBytes);
 }
 

@@ -175,7 +175,8 @@ export class Messages {
     const header = await this.take(5);
     const kind = header.toString('latin1', 0, 1);
     const sizeBytes = header.readUInt32BE(1) - 4;
-    if (sizeBytes < 0 || (kind !== 'd' && sizeBytes > MESSAGE_BYTES_MAX)) throw notStreamed('it speaks no PostgreSQL');
+    if (sizeBytes < 0 || (kind !== 'd' && sizeBytes > MESSAGE_BYTES_MAX))
+      throw notStreamed('it does not speak the PostgreSQL protocol');
     if (kind !== 'E') return { kind, sizeBytes };
     const fields = (await this.take(sizeBytes)).toString('utf8').split('\0');
     throw notStreamed(fields.find((field) => field.startsWith('M'))?.slice(1) ?? 'an error without a message');

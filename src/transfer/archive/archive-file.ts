@@ -88,7 +88,8 @@ export interface ArchiveFile {
 export async function openArchiveFile(files: FileSystem, path: string, memory: TransferMemory): Promise<ArchiveFile> {
   const there = await readable(path, () => files.status(path));
   if (there === undefined) throw unreadable(path, new Error('there is no such file'));
-  if (there.kind !== 'File') throw unreadable(path, new Error('it is not a regular file; - reads standard input'));
+  if (there.kind !== 'File')
+    throw unreadable(path, new Error('it is not a regular file; to read standard input, give - as the file'));
   return { body: generatedBody((signal) => readPieces(files, path, memory, signal)), sizeBytes: there.sizeBytes };
 }
 

@@ -84,13 +84,16 @@ export async function openRemoteSnapshot(
   const { walSegmentSize } = wal;
   const cluster = await findCluster(objects, wal);
   if (cluster === undefined)
-    throw missing(id, `what is there is not WAL of Postgres ${POSTGRES_VERSIONS}, or too short to have a page header`);
+    throw missing(
+      id,
+      `the stored data is not WAL of Postgres ${POSTGRES_VERSIONS}, or too short to have a page header`,
+    );
   const server = { ...cluster, walSegmentSize };
   const usualLsn = wal.toLsn - BigInt(USUAL_SEGMENT_COUNT * walSegmentSize);
   const wantedLsn = maxLsn(wal.fromLsn, sinceLsn ?? lsn(usualLsn < 0n ? 0n : usualLsn));
   const startLsn = await findStart(objects, wal, server.pgVersion, signal);
   const end = await findEnd(objects, wal, startLsn, server.pgVersion, knownTerm, signal);
-  if (end === undefined) throw missing(id, 'no WAL record begins in what is there');
+  if (end === undefined) throw missing(id, 'no WAL record begins in the stored data');
   const first = segmentNumber(maxLsn(startLsn, minLsn(wantedLsn, end.commitLsn)), walSegmentSize);
   const last = segmentNumber(lsn(end.flushLsn - 1n), walSegmentSize);
   const count = Number(last - first) + 1;

@@ -45,7 +45,7 @@ export async function requestSnapshot(
 ): Promise<SnapshotSource> {
   const node = await client.nodeStatus(signal);
   if (node.id === recipient) {
-    const problem = `${client.url} is safekeeper ${node.id} itself: a snapshot is for another safekeeper`;
+    const problem = `${client.url} is safekeeper ${node.id} itself, but a snapshot must be made for another safekeeper`;
     throw new Failure('SnapshotToItself', problem, { retry: 'never' });
   }
   await client.checkpoint(id, signal).catch((error: unknown) => {

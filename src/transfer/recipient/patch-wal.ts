@@ -58,7 +58,7 @@ class PatchedCopy {
       }
       const { fault, rest } = await this.check(range);
       if (fault === undefined || fault.isReadable) return rest;
-      const problem = `its WAL is damaged at ${formatLsn(checked.fault.fromLsn)}, and no witness has that record intact`;
+      const problem = `its WAL is damaged at ${formatLsn(checked.fault.fromLsn)}, and no other member has that record intact`;
       throw new Failure('WalDamaged', `${problem} (${result.join('; ')})`);
     }
     return checked.rest;
@@ -88,7 +88,7 @@ class PatchedCopy {
       if (checked.fault === undefined || isProgress(fault, checked.fault)) {
         const { tenantId: tenant, timelineId: timeline } = controlFile;
         const fields = { tenant, timeline, lsn: formatLsn(fault.fromLsn), donor: donor.host, witness: peer.host };
-        map.log.warn(fields, 'damaged WAL was replaced by that of a witness');
+        map.log.warn(fields, 'damaged WAL was replaced by the intact WAL of another member');
         return checked;
       }
       problems.push(`${peer.host}: damaged`);

@@ -85,7 +85,7 @@ async function fromWalService(
   // "The donor's own WAL" in docs/internals/recovery.md.
   const digest = await peer.client.walDigest(timeline, range, limits.walReadTimeoutMs, signal);
   if (digest.kind !== 'Read' || digest.sha256 !== hash.digest('hex'))
-    throw unavailable('its WAL service has other WAL');
+    throw unavailable('its WAL service sends different WAL');
 }
 
 async function fromSnapshot(

@@ -98,7 +98,7 @@ export function checkContent(content: SnapshotContent, flushLsn: Lsn, claims: Sn
 /** Throws a Failure `InvalidSnapshot` when the snapshot is of another timeline or cluster. */
 export function checkIdentity(controlFile: ControlFile, { id, server }: SnapshotClaims): void {
   if (controlFile.tenantId !== id.tenantId || controlFile.timelineId !== id.timelineId) {
-    throw invalidSnapshot(`it is of timeline ${formatTenantTimelineId(controlFile)}`);
+    throw invalidSnapshot(`it belongs to timeline ${formatTenantTimelineId(controlFile)}`);
   }
   const actual = controlFile.server;
   if (actual.walSegmentSize !== server.walSegmentSize) {

@@ -217,7 +217,7 @@ async function* entriesOf(
   }
   await requireSameHistory(source, isPrefix, stopped);
   if (proof !== undefined && !(await proof.isGiven(stopped))) {
-    throw new Failure('SnapshotBroken', 'the WAL service at that address has other WAL than the donor');
+    throw new Failure('SnapshotBroken', "the WAL service at that address sends WAL that differs from the donor's");
   }
 }
 

@@ -145,5 +145,5 @@ export class ZeroRunDecoder implements AsyncIterableIterator<Uint8Array> {
 }
 
 function broken(problem: string): Failure {
-  return new Failure('InvalidSnapshot', `the snapshot is refused: its coding is broken, ${problem}`);
+  return new Failure('InvalidSnapshot', `the snapshot is refused: its encoding is invalid, ${problem}`);
 }

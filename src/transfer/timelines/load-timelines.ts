@@ -82,7 +82,7 @@ export async function loadTimeline(
   const controlFile = await readControlFile(files, directory);
   if (controlFile.tenantId !== id.tenantId || controlFile.timelineId !== id.timelineId) {
     const other = formatTenantTimelineId(controlFile);
-    throw new Failure('ControlFileInvalid', `the control file is of timeline ${other}`, { retry: 'after-change' });
+    throw new Failure('ControlFileInvalid', `the control file belongs to timeline ${other}`, { retry: 'after-change' });
   }
   const flushLsn = await findWalEndOnDisk(files, directory, controlFile, signal);
   return new Timeline({ files, directory, controlFile, flushLsn });

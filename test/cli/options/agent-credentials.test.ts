@@ -30,8 +30,8 @@ describe('what an agent requires of its clients', () => {
   });
 
   test.each([
-    [{ tlsCert: CERT }, '--tls-cert and --tls-key go together'],
-    [{ tlsKey: KEY }, '--tls-cert and --tls-key go together'],
+    [{ tlsCert: CERT }, '--tls-cert and --tls-key must be given together'],
+    [{ tlsKey: KEY }, '--tls-cert and --tls-key must be given together'],
     [{ tlsClientCa: CA }, '--tls-client-ca needs --tls-cert and --tls-key'],
   ])('%j is bad usage', async (flags, message) => {
     await expect(openIncoming(flags, log)).rejects.toMatchObject({ reason: 'BadUsage', message });
@@ -67,7 +67,7 @@ describe('credentials for other safekeepers', () => {
     const { tls } = await openOutgoing({ sslCaFile: CA, clientCert: CERT, clientKey: KEY }, {}, log);
     expect(Object.keys((await tls?.current()) ?? {})).toEqual(['ca', 'clientCertificate']);
     const failure = openOutgoing({ clientCert: CERT }, {}, log);
-    await expect(failure).rejects.toMatchObject({ message: '--client-cert and --client-key go together' });
+    await expect(failure).rejects.toMatchObject({ message: '--client-cert and --client-key must be given together' });
   });
 
   test.each([

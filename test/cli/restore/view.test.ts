@@ -127,12 +127,12 @@ describe('the result', () => {
   test('has a few lines', () => {
     expect(summaryLines(all)).toEqual(['Everything is there: 3 timelines restored; 3.0 MiB in 1.5 s.']);
     expect(summaryLines({ ...nothing, notOurs: 2 })).toEqual([
-      'No timeline belongs to this safekeeper: 0 timelines restored, 2 of others; 3.0 MiB in 1.5 s.',
-      'There are timelines (2), but safekeeper 3 is a member of none: right for a new safekeeper, otherwise the ' +
+      'No timeline belongs to this safekeeper: 0 timelines restored, 2 belonging to other safekeepers; 3.0 MiB in 1.5 s.',
+      'There are timelines (2), but safekeeper 3 is a member of none. That is expected for a new safekeeper; otherwise the ' +
         'id is wrong.',
     ]);
     expect(summaryLines({ ...all, hasUnconfirmedId: true })[1]).toMatch(
-      /^This disk is safekeeper 3's .* only --id says/,
+      /^This disk now belongs to safekeeper 3\. The id comes from --id/,
     );
     expect(summaryLines({ ...all, notOurs: 13, hasUnconfirmedId: true })[1]).toContain(
       '13 timelines name other members',

@@ -65,7 +65,7 @@ test('a donor that cannot copy its uploaded partial segment is named, with the w
     'it failed',
     ({ status }) => status?.recovery?.nextAttemptAt !== undefined,
   );
-  expect(failed.status?.message).toMatch(/_sk4\.partial is gone from remote storage.*POST .*\/backup_partial_reset/);
+  expect(failed.status?.message).toMatch(/remote storage has lost .*_sk4\.partial.*POST .*\/backup_partial_reset/);
 });
 
 test('a silent donor is given up after stallTimeout', async () => {

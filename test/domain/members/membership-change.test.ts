@@ -38,7 +38,7 @@ describe('a finished change that a member has missed', () => {
       plan: {
         kind: 'Wait',
         reason: 'WaitingForWitnesses',
-        message: expect.stringContaining('delivered to safekeeper 2') as string,
+        message: expect.stringContaining('sending the newest configuration to safekeeper 2') as string,
       },
     });
     expect(planOf(answers, { sinceMs: NOW_MS - GRACE_MS + 1 }).missed).toBeUndefined();
@@ -82,7 +82,10 @@ describe('a change that was broken off before every old member knew of it', () =
   test('is delivered to them after the grace period, even if only one knows it', () => {
     expect(planOf(answers)).toMatchObject({
       missed: { membership: JOINT, missedBy: ids(2, 4) },
-      plan: { kind: 'Wait', message: expect.stringContaining('delivered to safekeepers 2 and 4') as string },
+      plan: {
+        kind: 'Wait',
+        message: expect.stringContaining('sending the newest configuration to safekeepers 2 and 4') as string,
+      },
     });
     expect(planOf(answers, { sinceMs: NOW_MS - GRACE_MS + 1 }).missed).toBeUndefined();
   });
@@ -105,7 +108,7 @@ describe('a replica that a compute without generations created again', () => {
     const { missed, plan } = planOf({ 1: at(NEW), 2: at(NEW), 3: EMPTY }, { policy: { unknownTimeoutMs: NOW_MS } });
     expect([missed, plan]).toMatchObject([undefined, { kind: 'Blocked', reason: 'ReplicaHollow' }]);
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
-    expect(message).toMatch(/does not get .*generation 3.*run restore --repair.*g#N:/);
+    expect(message).toMatch(/withholds .*generation 3.*run restore --repair.*g#N:/);
   });
 
   test('gets no joint configuration either, and the other members get theirs', () => {
@@ -159,7 +162,9 @@ describe('a change that hangs while every member is there', () => {
     const { plan } = planOf(answers, { sinceMs: NOW_MS - 10_000, policy: { unknownTimeoutMs: 10_000 } });
     expect(plan).toMatchObject({ kind: 'Blocked', reason: 'GenerationConflict' });
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
-    expect(message).toContain('from safekeepers 1, 2, 3 to 1, 2, 4, unchanged since 2025-12-31T23:59:50Z');
+    expect(message).toContain(
+      'from safekeepers 1, 2, 3 to 1, 2, 4, and has made no progress since 2025-12-31T23:59:50Z',
+    );
     expect(message).toMatch(
       /until it returns 200.*safekeeper_migrate {"new_sk_set": \[1, 2, 4\]}.*safekeeper_migrate_abort/,
     );

@@ -48,7 +48,9 @@ test('a change that no safekeeper knows of yet is waited for, and reported when 
   const change = placed(4, [1, 2, 3], [1, 2, 4]);
   expect(planWith(change, 3)).toMatchObject({
     kind: 'Wait',
-    message: expect.stringContaining('to 1, 2, 4 instead of 1, 2, 3, and no safekeeper knows of it yet') as string,
+    message: expect.stringContaining(
+      'to 1, 2, 4 instead of 1, 2, 3, and no safekeeper knows of that change yet',
+    ) as string,
   });
   expect(planWith(change, 3, 10_000)).toMatchObject({ kind: 'Blocked', reason: 'GenerationConflict' });
 });

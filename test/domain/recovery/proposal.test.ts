@@ -45,7 +45,7 @@ test('uploaded WAL was committed, so that its loss is known', () => {
   const lagging = present({ flushLsn: 1_000, commitLsn: 900, backupLsn: 5_000 });
   expect(plan({ 1: lagging, 2: LOST, 3: LOST })).toMatchObject({
     proposal: { donor: id(1), walLostBytes: 4_000n },
-    message: expect.stringContaining('up to 0/1388 in remote storage') as string,
+    message: expect.stringContaining('up to 0/1388 to remote storage') as string,
   });
   expect(plan({ 1: OK, 2: LOST, 3: LOST })).toMatchObject({ message: expect.not.stringContaining('remote') as string });
 });

@@ -101,8 +101,8 @@ describe('the final read', () => {
     ['a witness is not understood', { 2: UNCLEAR }, /safekeeper 2 is no longer reachable with an intact/],
     ['a witness is deleted', { 2: DELETED }, /deleted/],
     ['a witness is hollow', { 2: up({ flushLsn: 0 }) }, /safekeeper 2 is no longer reachable with an intact/],
-    ['nobody was raised', PLANNED, /too few witnesses/],
-    ['one of two was raised', { 2: up({ term: FENCE_TERM - 1n }) }, /too few witnesses/],
+    ['nobody was raised', PLANNED, /too few members with an intact replica/],
+    ['one of two was raised', { 2: up({ term: FENCE_TERM - 1n }) }, /too few members with an intact replica/],
     ['the generation rose', { 1: up({ membership: configuration(5, [1, 2, 3]) }) }, /different membership generations/],
     [
       'the generation rose everywhere',
@@ -132,7 +132,7 @@ describe('the final read', () => {
     const known = { recorded, sources: { declared: ids(1, 2, 3, 4, 5), cluster: undefined } };
     expect(confirm(intent, readAgain(all), known)).toMatchObject({ kind: 'Confirmed' });
     const missed = readAgain({ ...all, 5: present() });
-    expect(confirm(intent, missed, known)).toMatchObject(discarded(/too few witnesses/));
+    expect(confirm(intent, missed, known)).toMatchObject(discarded(/too few members with an intact replica/));
   });
 
   test('goes on beside an older generation only if that replica is known to be hollow', () => {
@@ -159,7 +159,7 @@ describe('the final read', () => {
 
   test("discards reads from before the fence, or after the recipient's", () => {
     expect(confirm(planned(), readAgain(RAISED), { raisedAtMs: AGAIN_MS + 1 })).toMatchObject(
-      discarded(/before the fence/),
+      discarded(/before the members' term had been raised/),
     );
     expect(confirm(planned(), observe(RAISED, AGAIN_MS, 2))).toMatchObject(discarded(/was read after the recipient/));
     const atOnce = new Map([
@@ -203,7 +203,9 @@ describe('the final read', () => {
     });
     const ahead = of({ flushLsn: 9_000 });
     const lagging = { 1: raised, 2: raised, 3: LOST, 4: raised, 5: ahead };
-    expect(confirm(wide, readAgain(lagging))).toMatchObject(discarded(/most advanced witness was not fenced/));
+    expect(confirm(wide, readAgain(lagging))).toMatchObject(
+      discarded(/term of the most advanced member was not raised/),
+    );
   });
 
   test('requires after a lost quorum that every answering member was raised', () => {

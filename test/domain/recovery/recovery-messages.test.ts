@@ -77,11 +77,11 @@ test('the only whole replica is not called old, and can be copied when the unusa
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(safekeeper 1: Present, 2: Hollow, 3: Hollow)');
   expect(idle).toContain(
-    "By hand and without a compute: stop safekeepers 2 and 3, move the timeline's directory away on each",
+    "To do it by hand, while no compute runs: stop safekeepers 2 and 3, move the timeline's directory away on each",
   );
   expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
-  expect(message('Streaming', CORRUPT)).toContain('a compute refills them. Wait, and do not restart it');
+  expect(message('Streaming', CORRUPT)).toContain('a compute is refilling them. Wait, and do not restart that compute');
 });
 
 test('the only replica that may be whole is asked for before backups', () => {

@@ -57,7 +57,10 @@ test('the message says whether the timeline was created again or the disks are o
   const planOf = (answer: ReturnType<typeof present>) =>
     planRecovery(planInput({ 1: answer, 2: answer, 3: answer }, { baseline })).plan;
   const lost = { kind: 'Blocked', reason: 'QuorumLost', proposal: undefined };
-  expect(planOf(since(700))).toMatchObject({ ...lost, message: expect.stringContaining('lost and created again') });
+  expect(planOf(since(700))).toMatchObject({
+    ...lost,
+    message: expect.stringContaining('a compute continued on replicas'),
+  });
   expect(planOf(present({ flushLsn: 10, commitLsn: 10 }))).toMatchObject({
     ...lost,
     message: expect.stringContaining('all were rolled back'),

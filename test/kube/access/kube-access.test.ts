@@ -135,7 +135,12 @@ describe('a credential plugin', () => {
       /no-such-plugin is not installed: Get it\.$/,
     ],
     ['is missing, too', '', { command: 'no-such-plugin' }, /no-such-plugin is not installed$/],
-    ['has to ask', '', { interactiveMode: 'Always' }, /plugin wants to ask on a terminal, and standard input is none$/],
+    [
+      'has to ask',
+      '',
+      { interactiveMode: 'Always' },
+      /plugin needs a terminal to ask for input, but standard input is not a terminal$/,
+    ],
     ['waits for ever', 'exec sleep 1000', {}, /plugin took longer than 0\.5 s$/],
     ['leaves somebody behind who holds its output', 'sleep 1000 & exit 0', {}, /plugin took longer than 0\.5 s$/],
   ])('that %s is an error in one sentence', async (_what, script, exec, message) => {

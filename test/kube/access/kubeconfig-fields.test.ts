@@ -252,11 +252,13 @@ describe('a user who logs in by OIDC', () => {
     const source = accessWith({ server: 'https://h' }, oidc(issuer.url, expired), clock);
     await expect(source.current()).rejects.toMatchObject({
       reason: 'CredentialsInvalid',
-      message: expect.stringMatching(/id-token of its user has expired, .+: log in again$/),
+      message: expect.stringMatching(/id-token of the kubeconfig's user has expired, .+: log in again$/),
     });
     expect(issuer.seen).toEqual([]);
     const refused = accessWith({ server: 'https://h' }, oidc(issuer.url, { ...expired, 'refresh-token': 'r' }), clock);
-    await expect(refused.current()).rejects.toThrow(/does not refresh the login of its user: invalid_grant$/);
+    await expect(refused.current()).rejects.toThrow(
+      /does not refresh the login of the kubeconfig's user: invalid_grant$/,
+    );
   });
 });
 

@@ -193,7 +193,7 @@ describe('a snapshot', () => {
     });
     await using http = new HttpClient();
     await expect(new PeerClient({ http, url: stub.url }).snapshot(timeline, destination, never)).rejects.toThrow(
-      'not framed',
+      'neither a length nor chunks',
     );
   });
 

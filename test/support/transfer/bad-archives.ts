@@ -63,7 +63,11 @@ export const BAD_BODIES: [string, string, (snapshot: RecordedSnapshot) => Uint8A
     'carries no WAL',
     (it) => archive(changedControlFile(it, { remoteConsistentLsn: 0n, commitLsn: PROMISED_LSN }).slice(0, 1)),
   ],
-  ['another timeline', 'it is of timeline', (it) => archive(changedControlFile(it, { timelineId: 'f'.repeat(32) }))],
+  [
+    'another timeline',
+    'it belongs to timeline',
+    (it) => archive(changedControlFile(it, { timelineId: 'f'.repeat(32) })),
+  ],
   ['another cluster', 'system_id', (it) => archive(changedServer(it, { systemId: 5n }))],
   ['another Postgres version', 'pg_version', (it) => archive(changedServer(it, { pgVersion: 160001 }))],
   ['a path out of the directory', '"../x"', (it) => archive(renamed(it, SECOND, '../x'))],

@@ -174,7 +174,7 @@ describe('nothing is installed', () => {
     const change = (bytes: Buffer) => void bytes.writeUInt8(bytes.readUInt8(bytes.length - 1) ^ 1, bytes.length - 1);
     await using setting = await prepare('resident_partial', { isListed: false, change });
     const { id, donor, recipient } = setting;
-    await expect(recipient.pull(id, [donor.url])).rejects.toThrow('has other WAL than the donor');
+    await expect(recipient.pull(id, [donor.url])).rejects.toThrow("sends WAL that differs from the donor's");
     expect([(await setting.copied()).files.size, await setting.temp()]).toEqual([0, []]);
     await recipient.pull(id, [donor.url]);
     expect(donor.snapshotsServed()).toBe(1);

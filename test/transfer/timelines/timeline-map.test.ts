@@ -67,7 +67,7 @@ describe('loading', () => {
     expect(map.list().map((timeline) => timeline.id)).toEqual([snapshot.id]);
     const problems = Object.fromEntries(map.unloaded.map(({ id, problem }) => [id.timelineId[0], problem]));
     expect(problems).toEqual({
-      b: `the control file is of timeline ${TENANT}/${snapshot.id.timelineId}`,
+      b: `the control file belongs to timeline ${TENANT}/${snapshot.id.timelineId}`,
       c: expect.stringContaining('3 bytes') as string,
       d: 'there is no control file',
     });

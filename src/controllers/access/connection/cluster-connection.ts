@@ -87,7 +87,7 @@ export class ClusterConnection implements AsyncDisposable {
       if (known === undefined) throw error;
       log.debug(
         { cluster: `${cluster.namespace}/${cluster.name}`, error: describeError(error) },
-        'Credentials not read',
+        'The credentials for the safekeepers cannot be read',
       );
       return { kind: 'Ready', credentials: known, problem: undefined };
     }

@@ -86,7 +86,7 @@ export class PodSearch {
         if (this.problem === undefined) throw error;
         return { kind: 'Problem', message: this.problem };
       }
-      log.warn({ cluster, error: describeError(error) }, 'Pods not listed');
+      log.warn({ cluster, error: describeError(error) }, "The safekeepers' pods cannot be listed");
     }
     const discovery = await this.directory.refresh(this.pods, mayForget, clock.monotonicMs(), signal);
     for (const { id, url } of discovery.moved) log.info({ cluster, safekeeper: id, url }, 'Safekeeper moved');

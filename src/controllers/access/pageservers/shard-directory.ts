@@ -74,7 +74,7 @@ export class ShardDirectory {
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
-    return `a pageserver that does not respond may have a newer attachment (${this.problem}). If it is gone for good, take it out of spec.pageservers`;
+    return `a pageserver that does not respond may have taken the tenant over (${this.problem}). If it is gone for good, take it out of spec.pageservers`;
   }
 
   /**
@@ -101,9 +101,13 @@ export class ShardDirectory {
     const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
     const gone = shards.find(({ isGone }) => isGone);
-    const newer = `its tenant in generation ${gone?.generation}, as ${gone?.client.url} had. If the tenant was created again, restart the operator`;
-    const inactive = gone === undefined ? 'its tenant active' : newer;
-    const what = this.lacks(tenant) ? 'its tenant' : shards.length < count ? 'every shard of its tenant' : inactive;
+    const newer = `the timeline's tenant in generation ${gone?.generation}, which ${gone?.client.url} had before. If the tenant was created again, restart the operator`;
+    const inactive = gone === undefined ? "the timeline's tenant in the state Active" : newer;
+    const what = this.lacks(tenant)
+      ? 'its tenant'
+      : shards.length < count
+        ? "every shard of the timeline's tenant"
+        : inactive;
     throw new Failure('PageserverSilent', this.problem ?? `no pageserver has ${what}`);
   }
 

@@ -181,7 +181,7 @@ export class Uploads {
     if (shard?.id === tenant) return await call(shard.client);
     throw new Failure(
       'BadUsage',
-      'only a storage controller can have a sharded tenant upload: set spec.storageController',
+      'the tenant is sharded, so only a storage controller can make its pageservers upload: set spec.storageController',
     );
   }
 

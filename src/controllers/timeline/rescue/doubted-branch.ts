@@ -43,7 +43,7 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
       : withoutDoubts(owner.branches, withDescendants(context, [branch]));
   learnBranchFacts(context, owner, facts);
   for (const each of [owner, record]) cluster.enqueue(each, 'user');
-  return { kind: 'Observing', message: 'The decision about its branch point is carried out.' };
+  return { kind: 'Observing', message: 'The operator is carrying out your decision about this branch.' };
 }
 
 /**
@@ -99,10 +99,10 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
 
 const DOUBTS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.',
+    'branches off WAL that the pageserver has lost. No safekeeper of this cluster has listed the parent timeline.',
   Compute:
     "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but that could not be compared with the lost WAL.",
-  Fork: 'branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.',
+  Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has changed from one to the other since that branch was created, a compute on the branch reads a mix of rows from both.',
 };
 
 function askAbout(subject: string, id: string, doubt: BranchDoubt): Outcome {

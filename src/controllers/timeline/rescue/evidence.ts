@@ -117,7 +117,7 @@ export async function findRemoteWal(
     const range = { from: maxLsn(end, lsn(until - TAIL_BYTES)), until };
     const digest = await client.walDigest(timeline, range, limits.probeTimeoutMs, signal);
     if (digest.kind === 'Unreadable' && digest.isStorageFailing === true)
-      throw new Failure('Unreachable', 'remote storage does not say whether it has the segment');
+      throw new Failure('Unreachable', 'it is not known whether remote storage has the segment');
     return digest.kind === 'Read';
   };
   const isShadowed = hasFile(reader.status);

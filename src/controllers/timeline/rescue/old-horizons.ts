@@ -26,7 +26,10 @@ export async function voidOldHorizons(
       await cluster.safekeepers.get(id)?.client.setPeerHorizon(timeline, voidedHorizon(peerHorizonLsn), signal);
     } catch (error) {
       signal.throwIfAborted();
-      log.warn({ ...correlation(observed), problem: describeError(error) }, 'Old peer horizon not marked');
+      log.warn(
+        { ...correlation(observed), problem: describeError(error) },
+        "Cannot mark a replica's peer_horizon_lsn from before the rescue as void",
+      );
     }
   }
 }

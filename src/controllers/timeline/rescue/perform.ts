@@ -127,7 +127,8 @@ async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'A
   const { timeline, observation } = observed;
   const { ids, term, lsn: from, pgVersion } = step;
   const magic = walPageMagic(pgVersion * 10_000);
-  if (magic === undefined) throw new Failure('UnexpectedAnswer', `the WAL of Postgres ${pgVersion} is not known`);
+  if (magic === undefined)
+    throw new Failure('UnexpectedAnswer', `the operator does not know the WAL format of Postgres ${pgVersion}`);
   const record = {
     timeline,
     term,

@@ -282,7 +282,7 @@ async function attempt(
       return {
         step,
         rescue,
-        obstacle: { ...refusal, problem: `The missing record cannot be written: ${problem} ${refusal.problem}` },
+        obstacle: { ...refusal, problem: `The missing WAL record cannot be written: ${problem} ${refusal.problem}` },
       };
     }
     // An unreachable safekeeper is not reported as a problem yet, because the rescue itself restarts safekeepers. If it

@@ -34,7 +34,7 @@ export function describeDisabled(observed: Observed): Obstacle {
 
 const NOT_NAMED = 'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.';
 const BRANCH_POINT_LOST =
-  'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
+  'This timeline branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete the branch in Neon, and create it again.';
 
 export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): string {
   const what = replicas.every(({ state }) => state === 'Lost')
@@ -72,12 +72,15 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         toPageserver(observed, 'PUT', `timeline/${timeline.timelineId}/archival_config`, { state: 'Unarchived' }),
       );
     case 'TooFewSafekeepers':
-      return refuse('No majority of its safekeepers runs. Start them, if need be on empty disks.', {
-        kind: 'ListPods',
-      });
+      return refuse(
+        "Fewer than a majority of the timeline's safekeepers are running. Start them, if need be on empty disks.",
+        {
+          kind: 'ListPods',
+        },
+      );
     case 'ConfigurationUnknown':
       return refuse(
-        'Its membership configuration is unknown, or is being changed. The storage controller has to name the members that it had.',
+        "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members that the timeline had.",
         {
           kind: 'Get',
           url: `${cluster.spec.storageController?.url ?? 'http://STORAGE-CONTROLLER:1234'}/debug/v1/tenant/${timeline.tenantId}/timeline/${timeline.timelineId}/locate`,
@@ -85,13 +88,15 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
       );
     case 'WalBehindGap':
       return branch(
-        'A replica has later WAL that the pageserver does not take: earlier WAL is missing, or it is another history.',
+        'A replica has later WAL that the pageserver cannot read: either the WAL before it is missing, or it belongs to another history.',
       );
     case 'ShardsDiffer':
-      return branch('Its shards are at different positions, and no WAL is left to bring them to the same one.');
+      return branch(
+        "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
+      );
     case 'NoPreviousRecord':
       return branch(
-        "The pageserver has lost the WAL record before its position in a crash, so Postgres cannot start there. The rescue writes a new one, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
+        "After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue writes a new record, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
       );
     case 'SafekeeperTooOld':
       return { refusal, ...describeTooOld(observed, input) };
@@ -104,7 +109,7 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
 
 function describeTooOld(observed: Observed, { members }: RescueInput): Obstacle {
   const { text, action }: Advice = beforeStop(observed, members.all, 'upgrade only its container') ?? {
-    text: 'Upgrade them, or give their pods restore, which replaces the replicas',
+    text: 'Upgrade them, or give their pods the restore container, which replaces the replicas',
     action: { kind: 'Check' },
   };
   return {
@@ -126,7 +131,7 @@ function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: 
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
-  const why = refusal === undefined ? 'Its rescue did not end' : `It cannot go on under its id (${refusal})`;
+  const why = refusal === undefined ? 'Its rescue did not end' : `The timeline cannot go on under its id (${refusal})`;
   return `${why}. Its data stays on the pageserver for its branches.`;
 }
 
@@ -140,7 +145,7 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
   const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
   if (lifting !== undefined)
     return {
-      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. ${describeComputeAtSeal(input)}Lift the seal. The rescue then goes on within a minute.`,
+      problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${describeComputeAtSeal(input)}Lift the seal. The rescue then goes on within a minute.`,
       action: lifting,
     };
   const first = beforeStop(observed, [id], MOVE_IN_PLACE);
@@ -157,7 +162,7 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
       `${who} a directory of this timeline, and no restore container with which the operator could move it away. ` +
       (ids.length === 1
         ? ''
-        : 'Take one at a time, and start no compute on the timeline until they have their copies. ') +
+        : 'Handle one safekeeper at a time, and start no compute on the timeline until they have their copies. ') +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
     action: { kind: 'Quarantine' },
@@ -183,7 +188,7 @@ export function describeReopen(observed: Observed, { decision }: RescueInput, id
   if (given === advice || given.action !== undefined || decision?.order !== 'Cancel')
     return { problem, action: given.action };
   return {
-    problem: `${problem} So the rescue cannot be cancelled now. The command lets it go on, with the loss that its plan names.`,
+    problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,
     action: { kind: 'AnnotateTimeline', key: annotations.rescue, value: decision.id },
   };
 }
@@ -198,7 +203,7 @@ export function describeUnreadStorage(
   step: Extract<RescueStep, { kind: 'Restart' | 'CannotProbe' }>,
 ): Obstacle | undefined {
   const failure = step.kind === 'Restart' && step.seed?.isProbe === true ? readers?.get(step.id)?.problem : undefined;
-  const why = step.kind === 'CannotProbe' ? 'Its restore container has no access.' : failure;
+  const why = step.kind === 'CannotProbe' ? 'Its restore container has no access to remote storage.' : failure;
   if (why === undefined) return undefined;
   return {
     problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or use the command to give up the commits in those segments. ${why}`,
@@ -208,7 +213,7 @@ export function describeUnreadStorage(
 
 export function describeObjection({ id }: Rescue): Obstacle {
   return {
-    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to end it. Write "${id} cancel" for that, or remove the annotation to go on.`,
+    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set it to "${id} cancel" to cancel, or remove the annotation to go on.`,
     action: { kind: 'CancelRescue' },
   };
 }
@@ -219,7 +224,7 @@ export function describeObjection({ id }: Rescue): Obstacle {
  */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
-  const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not begin this plan`;
+  const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not start the planned rescue`;
   return parseDecision(value).order === 'Unclear'
     ? `${annotation}: it must be status.rescue.decision, "ID cancel" or "ID retire". ${message}`
     : `${message} ${annotation}.`;
@@ -237,7 +242,7 @@ function describeWait(
   rescue: Rescue,
   { pageserver, ancestry }: RescueInput,
 ) {
-  const taken = 'waits until the pageserver, which finds safekeepers through the broker, has taken';
+  const taken = 'waits until the pageserver, which finds safekeepers through the broker, has read';
   const waits: Partial<Record<RescueWait, string>> = {
     Member: `waits for safekeeper ${id}`,
     Refill: `waits while a compute refills safekeeper ${id}`,
@@ -270,7 +275,7 @@ function describePhase(rescue: Rescue): string {
     case 'Seeding':
       return `creates the replicas at ${formatLsn(rescue.lsn)}`;
     case 'Resuming':
-      return 'takes over a compute, if one runs';
+      return 'lets a compute that is still running continue on the new replicas';
     case 'Done':
       return `has ended: the timeline goes on at ${formatLsn(rescue.lsn)}`;
     case 'Abandoned':
@@ -287,7 +292,7 @@ function describeComputeInTheWay({ observation, rescue, record, timeline }: Obse
   const isGivenUp =
     status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
   if (hasWal(status) && !isGivenUp) return '';
-  const does = hasWal(status) ? 'writes the history that is given up' : 'sends no WAL';
+  const does = hasWal(status) ? 'writes WAL that the rescue gives up' : 'sends no WAL';
   return `A compute that ${does} would create the replica again before the rescue can copy it. ${stopCompute(timeline)}`;
 }
 
@@ -297,7 +302,7 @@ function describeComputeInTheWay({ observation, rescue, record, timeline }: Obse
  */
 function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: RescueInput): string {
   return hasLastingTombstones === true && membership?.generation === 0
-    ? `A waiting compute would put a replica in its place, which a rescue can replace only since release-9129 of Neon. ${stopCompute(timeline)}`
+    ? `A waiting compute would create an empty replica in place of the seal, and a rescue can replace that only with release-9129 of Neon or later. ${stopCompute(timeline)}`
     : '';
 }
 
@@ -306,7 +311,7 @@ function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: R
  * shows it right below the advice to keep computes running.
  */
 function stopCompute({ timelineId }: TenantTimelineId): string {
-  return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
+  return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
 }
 
 function isOnlyGreeted({ term, flushLsn }: ReplicaStatus): boolean {
