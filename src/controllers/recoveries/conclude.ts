@@ -25,10 +25,13 @@ export type RecoveryResult =
   | {
       readonly kind: 'Discarded';
       readonly message: string;
-      /** The API server did not confirm the objects. That says nothing about safekeepers, so it is no failed attempt. */
+      /**
+       * The API server did not confirm the objects. That says nothing about safekeepers, so it does not count as a
+       * failed attempt.
+       */
       readonly isByApiServer?: true;
     }
-  /** It did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
+  /** The recovery did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
   | { readonly kind: 'Overtaken'; readonly message: string }
   /** The recipient has a directory that it could not load. */
   | { readonly kind: 'NotLoaded'; readonly message: string }
@@ -161,8 +164,8 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Require more WAL than the replica has, in its own last term. The promised LSN alone would not do, because a log
-    // that ends in an older term may be longer.
+    // Store a position after the end of the failed replica, in its own last term, so that later reads see that it lacks
+    // WAL. The promised LSN alone would not do, because a log that ends in an older term may be longer than that.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',
@@ -176,8 +179,8 @@ async function verify(
 }
 
 /**
- * Reads the recipient, and retries for a while. One that restarts, or whose network fails for a moment, still has the
- * copy.
+ * Reads the recipient, and retries for a while. A recipient that restarts, or whose network fails for a moment, still
+ * has the copy.
  */
 async function readWhenReachable(
   order: Verifier,

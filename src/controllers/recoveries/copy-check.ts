@@ -81,8 +81,8 @@ export function refuseDonor({ comparisons, intent }: Compared, donor: Safekeeper
 }
 
 /**
- * Marks a new replica as damaged if its WAL differs from its donor's. If it does not respond, the periodic check of WAL
- * files finds that later.
+ * Marks a new replica as damaged if its WAL differs from its donor's. If the replica does not respond now, the periodic
+ * check of WAL files finds any damage later.
  */
 export async function refuseCopy(
   order: Compared,
@@ -108,8 +108,8 @@ export async function refuseCopy(
 }
 
 /**
- * Reports a witness with wrong bytes as damaged. That waits until the copy is sound, because until then the witness was
- * needed.
+ * Reports a witness with wrong bytes as damaged. This is done only once the copy is known to be sound, because until
+ * then the recovery needs that witness.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));

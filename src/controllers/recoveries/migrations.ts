@@ -118,7 +118,7 @@ export class Migrations {
 
   /**
    * Whether a request may start now. Otherwise the timeline is enqueued when its turn comes. Changes that have begun go
-   * first, because their commits need both majorities.
+   * first, because their commits need a majority of both the old and the new members.
    */
   mayStart(key: ObjectKey, hasBegun: boolean): boolean {
     if (this.running.has(key)) return false;

@@ -40,7 +40,10 @@ export class RecoveryTask implements RecoveryProgress {
     return this.chosenDonor ?? this.intent.donor;
   }
 
-  /** Safekeepers that must keep their addresses: all members until the final read, then donor and recipient. */
+  /**
+   * The safekeepers whose addresses must not change while this recovery runs: all members until the final read, then
+   * donor and recipient.
+   */
   get reliesOn(): readonly SafekeeperId[] {
     return this.chosenDonor === undefined ? this.intent.members.all : [this.intent.recipient, this.chosenDonor];
   }

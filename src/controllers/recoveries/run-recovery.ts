@@ -164,7 +164,7 @@ function cachedPermission(
   };
 }
 
-/** Undefined when it does not settle in time. */
+/** The result of `wait`, or undefined if it takes longer than `timeoutMs`. */
 async function withTimeout<Value>(
   timeoutMs: number,
   wait: (signal: AbortSignal) => Promise<Value>,
@@ -181,7 +181,7 @@ async function withTimeout<Value>(
 
 interface Ready {
   readonly turn: Turn;
-  /** Since when the recipient's replica had been lost, as known when the fence was raised. */
+  /** The time at which the loss of the recipient's replica began, as it was known when the fence was raised. */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;
 }
@@ -233,7 +233,10 @@ interface FinalRead extends Pick<Recheck, 'reads' | 'process'> {
   readonly atMs: number;
 }
 
-/** Reads the other members, unless `before` has them, and last the recipient with its process. */
+/**
+ * Reads the `others`, then the recipient, then the start time of the recipient's process, and adds that to the reads in
+ * `before`.
+ */
 async function takeFinalRead(
   order: RecoveryOrder,
   recipient: SafekeeperHandle,

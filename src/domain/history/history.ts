@@ -92,8 +92,8 @@ export interface Fork {
 }
 
 /**
- * Where the log diverges from the history. Undefined unless both begin alike, and the log has then committed different
- * WAL.
+ * Where the log diverges from the history. Undefined unless both have the same beginning, and the log has committed
+ * different WAL after it.
  */
 export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
@@ -204,9 +204,9 @@ function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory
 }
 
 /**
- * Detects two computes that wrote different bytes in the same term, and returns that term. By their terms, the log and
- * the history agree up to `sharedLsn`, but the log does not match the history's fingerprint. A digest does not say
- * where they diverge, so the start of that term is assumed.
+ * Detects two computes that wrote different bytes in the same term, and returns that term. That is the case if the
+ * terms of the log and the history agree up to `sharedLsn`, but the log does not match the history's fingerprint. A
+ * digest does not say where they diverge, so the start of that term is assumed.
  */
 function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, sharedLsn: Lsn): TermLsn | undefined {
   if (fingerprint === undefined || fingerprint.lsn > sharedLsn) return undefined;

@@ -95,7 +95,8 @@ export function followPageserver(
   if (known === undefined) return undefined;
   const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
   const isResumed = (log: Log) => beginsEarlier(log, known) && log.lastLogTerm === known.resumedTerm;
-  // A compute may have sent the same commits to two logs with different terms. The pageserver's last commit then speaks for both.
+  // A compute may have sent the same commits to two logs with different terms. Both logs then have the pageserver's
+  // last commit, so that commit is no reason to leave the baseline.
   const isOnBaseline = related.some((log) => log.kind !== 'Other' && hasTakenCommit(log, known.startLsn, ingested));
   const isTaken = (log: Log & Relation) =>
     !isOnBaseline && log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);

@@ -51,8 +51,8 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that returns may end before the baseline's window, and still have commits of another history. So it is
-  // compared at its own last commit.
+  // A replica that was unreachable may end before the baseline's window, and still have commits of another history. So
+  // it is compared at its own last commit.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),

@@ -55,8 +55,8 @@ export interface Permissions {
 export type Veto = 'Paused' | 'RecoveryDisabled' | 'StormBrake' | 'NotLeading';
 
 /**
- * Why an action may not run now. A change of members that has begun goes on under the storm brake, because until its end
- * every commit needs two majorities.
+ * Why an action may not run now. A change of members that has begun goes on under the storm brake, because until its
+ * end every commit needs a majority of both the old and the new members.
  */
 export function vetoOf(
   kind: Action['kind'] | 'Rescue',
@@ -81,7 +81,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // Of five members two may be gone for good. The replacement of one must not wait until the other is back.
+  // With five members, two may be gone for good at the same time. The replacement of one must not wait for the other to
+  // respond.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(

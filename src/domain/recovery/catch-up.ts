@@ -4,13 +4,20 @@ import { areMajority } from '../membership.ts';
 import { answersOf, type Observation } from '../observation.ts';
 import type { RecoveryIntent } from './recovery-intent.ts';
 
-// "A lagging witness first" in docs/internals/recovery.md. It decides when a fence is raised, never whether a copy is safe.
+// Delays a fence while a lagging witness catches up ("A lagging witness first" in docs/internals/recovery.md). This
+// decides only when the fence is raised, never whether a copy is safe.
 
 /** Witnesses that keep up with a busy compute differ by less than this. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
-/** Postgres writes a record of its own every 15 s. That ends the stall which a fence can cause beside a lagging witness. */
+/**
+ * The longest delay. A fence that is raised while a witness lags can stall commits, but for no longer than this,
+ * because Postgres writes a WAL record by itself every 15 s, which ends the stall.
+ */
 const WAIT_MAX_MS = 15_000;
-/** A safekeeper that is busy receiving WAL flushes it once a second, so its pace shows only after two. */
+/**
+ * A safekeeper that is busy receiving WAL flushes it once a second, so its speed can be measured only after two
+ * seconds.
+ */
 const PACE_KNOWN_MS = 2_000;
 
 /** How far the witnesses that a commit needs are behind the most advanced one. */
@@ -27,8 +34,8 @@ type Fencing = Pick<RecoveryIntent, 'witnesses'> & {
 };
 
 /**
- * Undefined when a wait would gain nothing: the fence is raised already, or no compute streams to a majority, so that
- * commits need the new replica anyway.
+ * The witnesses' lag. Undefined when a wait would gain nothing: the fence is raised already, or no compute streams to a
+ * majority, so that commits need the new replica anyway.
  */
 export function lagOf({ witnesses, fence, members }: Fencing, observation: Observation): Lag | undefined {
   const streaming = answersOf(observation).filter(
@@ -41,15 +48,15 @@ export function lagOf({ witnesses, fence, members }: Fencing, observation: Obser
   return { reachedLsn: reached.reduce(maxLsn), endLsn: ends.reduce(maxLsn) };
 }
 
-/** Whether the fence begins to wait. */
+/** Whether the lag is large enough to delay the fence. */
 export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
   return endLsn - reachedLsn > FAR_BEHIND_BYTES;
 }
 
 /**
- * Whether the fence goes on waiting. It does until the lagging witness has all WAL of the `previous` read, because only
- * then are the waiting commits acknowledged. It stops as soon as that witness, at its pace since the `first` read, would
- * need more than 15 s in all.
+ * Whether the fence is still delayed. It is until the lagging witness has all WAL of the `previous` read, because only
+ * then are the waiting commits acknowledged. The delay ends early if that witness, at its speed since the `first` read,
+ * would need more than 15 s in all.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

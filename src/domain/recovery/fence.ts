@@ -26,8 +26,8 @@ interface Answered {
 }
 
 /**
- * How long a fence can be reused. Safekeepers forget deletions after 24 hours, so within half of that "not found" still
- * means that the timeline was lost.
+ * How long a fence can be reused. Safekeepers forget deletions after 24 hours, and then respond "not found" for a
+ * deleted timeline too. Within half of that time, "not found" still means that the replica was lost.
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
@@ -88,7 +88,10 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
   return best.map(({ replica }) => replica).filter(({ status }) => status.compute === 'Streaming');
 }
 
-/** How far a term may be ahead of the clock. It is far more than clocks differ by, and than repeated fences add. */
+/**
+ * How far a term may be ahead of the clock. The limit is far above the usual difference between clocks, and above what
+ * repeated fences add to a term.
+ */
 const AHEAD_MS_MAX = 10 * 60_000;
 
 /** Whether a term was derived from a clock that was ahead of ours. Later fences are then no longer ordered by time. */

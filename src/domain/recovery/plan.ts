@@ -155,9 +155,9 @@ export interface Probe {
   readonly timeoutMs: number;
 }
 
-/** What the table in next-steps gets from a plan that waits or is blocked. People see only the table's answer. */
+/** What a waiting or blocked plan passes to next-steps/timeline-steps.ts, which turns it into advice for a person. */
 interface Advised {
-  /** What the table has to know beside the reason. */
+  /** The details that the advice needs in addition to the plan's reason. */
   readonly cause?: PlanCause | undefined;
   /**
    * Set if a restart of this safekeeper ends the cause. For a pod, the restart is advised only if

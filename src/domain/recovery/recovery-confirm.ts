@@ -87,10 +87,11 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
       : hasWitnessBound(resolution.members, planned.filter(isRaised));
   if (!enough) return discarded(`too few members with an intact replica reached term ${fence.term}`);
-  // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
+  // The new term begins with the WAL of the most advanced witness, so the donor must be that witness, and not one that
+  // lags.
   const best = possibleDonors(witnesses).filter(isRaised);
   if (best.length === 0) return discarded('the term of the most advanced member was not raised');
-  // Only the planned witnesses have shown their disks.
+  // The donor must be a planned witness, because only their disks were checked.
   const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
   if (donor === undefined) return discarded('the disk of the most advanced member was not checked');

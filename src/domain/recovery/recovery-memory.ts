@@ -156,7 +156,8 @@ function lostGround(before: LogPosition, now: LogPosition): boolean {
 }
 
 /**
- * Responses with the same key count as unchanged. An unusable response equals none, and a new generation is a change.
+ * Responses with the same key count as unchanged. An unusable response counts as no response, and a new membership
+ * generation counts as a change.
  */
 function answerKey(answer: Answer): string {
   if (answer.kind === 'Status') return `Status of generation ${answer.status.membership.generation}`;

@@ -118,10 +118,10 @@ export function planRecovery(given: PlanInput): Planned {
   return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
-/** The baseline after what Neon has done by itself, which cannot be undone. */
+/** Updates the baseline if Neon has gone on with another history by itself, because that cannot be undone. */
 function followNeon({ baseline, ingested }: PlanInput, statuses: readonly ReplicaStatus[]) {
   const followed = followConflict(baseline, statuses, ingested);
-  // Without a pageserver no rescue could accept that loss.
+  // Look for an earlier loss only if the pageserver's position is known. Otherwise no rescue could accept that loss.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -129,11 +129,15 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
   return commitsWait(members, replicas, memory.committedBefore);
 }
 
-/** A replica that once went back counts again when it has caught up, but not while another replica has to be copied. */
+/**
+ * Judges each member's replica. One that was once rolled back counts as a witness again when it has caught up, but not
+ * while another replica has to be copied.
+ */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { recorded, evidence, baseline } = input;
   const observation = withoutOldHorizons(baseline, input.observation);
-  // During a change of members a majority of all of them means nothing.
+  // Do not compare with the pageserver during a change of members. That comparison counts a majority of one member
+  // list, and now there are two lists.
   const ingested = members.sets.length === 1 ? input.ingested : undefined;
   const judge = (records: typeof recorded) => {
     const byPeers = stillHollow(input, judgeReplicas(members.all, observation, records, evidence));
@@ -245,7 +249,7 @@ function planWithoutFence(input: PlanInput, members: Members, replicas: readonly
   };
 }
 
-/** Rules for every pull, even a forced one. Those that cost the safekeepers something come last. */
+/** The rules for every pull, even a forced one. The rules that need requests to safekeepers come last. */
 function obstacleTo(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   return (
     grace(input, lost) ??
@@ -254,7 +258,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     controllerObjection(input, members, replicas, lost) ??
     backoff(input, isUrgent(input, members, replicas)) ??
     inspectRecipient(input, replicas, lost) ??
-    // Avoids reading disks for a recovery that waits for hours.
+    // Check this before the disks are read, because the wait for an idle compute can take hours.
     (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
     inspectDisks(input, replicas, lost) ??
     lacksSpace(input, witnessesOf(replicas), lost) ??
@@ -263,7 +267,10 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
   );
 }
 
-/** "A lost quorum" in docs/internals/recovery.md: never without a person, and every other rule still applies. */
+/**
+ * Plans for a lost quorum ("A lost quorum" in docs/internals/recovery.md). A copy then needs a person's decision, and
+ * every other rule still applies.
+ */
 function planQuorumLost(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(
@@ -330,7 +337,10 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   };
 }
 
-/** A rescue has given up the members that are away. */
+/**
+ * Whether the quorum is lost. During a rescue, unreachable members count as lost too, because the rescue has given them
+ * up.
+ */
 function hasNoQuorum(input: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
   return (
     isQuorumLost(members, replicas) || (isRescued(input, replicas) && !hasWitnessBound(members, witnessesOf(replicas)))
@@ -341,7 +351,10 @@ function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): bool
   return witnessesOf(replicas).some(({ id }) => decisions.forced === survivorDecision(id));
 }
 
-/** The accepted loss is not carried out while a member that no fence reaches is seen to run. */
+/**
+ * Delays a forced copy while a member that cannot be fenced is seen to be running, because a compute may still write to
+ * it.
+ */
 function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const running = replicas.find(({ state }) => state === 'Unknown');
   if (running === undefined) return undefined;
@@ -375,7 +388,10 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
   };
 }
 
-/** First waits for safekeepers that have not responded yet. After that a person is needed. */
+/**
+ * The plan while the members are uncertain. It first waits for safekeepers that have not responded yet, and then asks a
+ * person.
+ */
 function planUnsureMembers(input: PlanInput, members: Members, replicas: readonly Replica[], message: string): Plan {
   const plan = planPendingMembership(input, members, replicas, message);
   if (plan.kind !== 'Blocked') return plan;

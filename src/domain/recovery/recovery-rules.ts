@@ -76,7 +76,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
 
 /**
  * Delays the copy to a successor until the replaced safekeeper has been unreachable for `unknownTimeout`. Otherwise a
- * mere restart could be mistaken for its end.
+ * mere restart could be mistaken for the loss of that safekeeper.
  */
 export function silence(input: PlanInput, { former = [] }: Members, lost: Replica): Plan | undefined {
   const { memory, observation, nowMs, policy, sources } = input;

@@ -6,9 +6,10 @@ import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
-// "A compute's survivor" in docs/internals/recovery.md. Only a stopped safekeeper makes this copy, for itself, and only
-// if the compute is alive. A listed connection does not prove that: a safekeeper lists a compute whose machine has died
-// as streaming for ten more minutes. But a living compute sends a message every second, which a probe can detect.
+// A copy without a fence, from the last replica to which a compute still streams ("A compute's survivor" in
+// docs/internals/recovery.md). Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive.
+// A listed connection does not prove that: a safekeeper lists a compute whose machine has died as streaming for ten
+// more minutes. But a living compute sends a message every second, which a probe can detect.
 
 /** A safekeeper flushes once a second, so if committed WAL is still arriving, its commit_lsn moves within this time. */
 const LEVEL_MS = 2_000;
@@ -20,7 +21,10 @@ const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
-/** `Copy` when the replica needs neither the witness bound nor a fence, a wait when it soon may, otherwise undefined. */
+/**
+ * Returns `Copy` if the replica may be copied without the witness bound and without a fence, a wait if that may soon be
+ * so, and otherwise undefined.
+ */
 export function planUnfencedCopy(
   input: PlanInput,
   members: Members,

@@ -91,7 +91,7 @@ export function extendBaseline(
   const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
   const { endLsn, term, terms } = isNews ? read : known;
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
-  // Do not renew the time if too few replicas were read: they cannot show that there was no later commit.
+  // Keep the old `readAtMs` if too few replicas were read, because so few cannot show that there was no later commit.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
   const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
   const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);

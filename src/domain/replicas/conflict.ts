@@ -99,8 +99,8 @@ export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn:
   const { terms, endLsn } = historyOf(log, Infinity);
   const [last, earlier] = terms.filter((each) => each.lsn <= ingestedLsn).toReversed();
   if (last === undefined || last.lsn === ingestedLsn) return undefined;
-  // The log's first term is no fork, unless the timeline has begun again. In that case the log lacks the terms of the
-  // earlier history.
+  // The start of the log's first term cannot be a fork, unless the timeline has begun again. In that case the log lacks
+  // the terms of the earlier history.
   if (earlier === undefined && known.replacedBytes === undefined) return undefined;
   if (relate(known, log).kind === 'Other') return undefined;
   const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };

@@ -42,7 +42,7 @@ export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStat
 
 /**
  * Keeps `shownLsn` in the baseline while a member does not respond, so that the member is compared with it when it
- * returns. The debt is not stored with that member, because one member alone may merely lag.
+ * returns. The LSN is not stored as that member's own position, because one member alone may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -81,8 +81,8 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term before the loss, where the members' own last term cannot be used: a compute that was waiting for the
- * members is elected before the operator first reads them.
+ * The baseline's term, if the replica's own last term may be from after the loss; otherwise undefined. That happens
+ * when a compute was waiting for the members, and is elected before the operator first reads them.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

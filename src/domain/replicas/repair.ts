@@ -38,7 +38,7 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
 
 /**
  * Whether the repair raises a fence while a compute is connected. It does not for a stuck replica, which needs no copy.
- * Nor does it for a copy of the last replica while a compute streams to that.
+ * Nor does it if the last intact replica is copied while a compute streams to that replica.
  */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;

@@ -341,7 +341,7 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
     if (status === undefined || state === 'Damaged' || isRelay(status) || awaitsPageserver(replica, recorded, ingested))
       return [];
     const flushLsn = soundEnd(baseline, status);
-    // A replica is not excluded for an unknown term in which nothing was written.
+    // An unknown term disqualifies a replica only if that term has written WAL there.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
     if (isOther || differsFromPageserver(status) || (status.lastLogTerm === foreignTerm && !isWitness(replica)))
       return [];

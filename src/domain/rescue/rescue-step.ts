@@ -67,7 +67,10 @@ function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | und
   return isInVain === true ? abandon(input, rescue) : step;
 }
 
-/** Begins in `Probing` if there is nothing to upload. In a mass loss that saves most timelines one write of their status. */
+/**
+ * Begins the rescue in `Probing` if there is nothing to upload. When many timelines are lost at once, that saves one
+ * status write for most of them.
+ */
 export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
   const first = nextRescueStep(input, begun);
   return first?.kind === 'SaveState' && first.rescue.phase === 'Probing' ? first.rescue : begun;

@@ -127,8 +127,9 @@ export type PageserverPhase =
 
 interface Replay {
   /**
-   * Whether the pageserver has read all usable WAL in remote storage. If not, the rescue checks remote storage again
-   * after its next upload. From `Seeding` on, this is false only if a compute was elected before the replay had ended.
+   * Whether the pageserver has read all usable WAL in remote storage. If it has not, the rescue checks remote storage
+   * again after its next upload. From `Seeding` on, this is false only if a compute was elected before the replay had
+   * ended.
    */
   readonly isReplayed: boolean;
 }

@@ -16,7 +16,10 @@ export interface Seed {
    * If set, `restore` lists remote storage first, and creates a relay instead of the seed if it finds later WAL there.
    */
   readonly isProbe?: boolean | undefined;
-  /** Of a probe: remote WAL is used only if its last commit before `lsn` has this time, which is that of the pageserver's last commit. */
+  /**
+   * Only for a probe. Remote WAL is used only if its last commit before `lsn` has this time, which is that of the
+   * pageserver's last commit.
+   */
   readonly lastCommitUs?: bigint | undefined;
   /** The term of the compute that wrote last, as far as that is known. The seed names it as its writer, and has no higher term. */
   readonly term: Term;
@@ -101,9 +104,10 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. Only a
- * generation above 0 does that. The configuration has no members: a walproposer would adopt them and wait for them for
- * ever, whereas without members it restarts. `newMembers` only marks the configuration as borrowed.
+ * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. A safekeeper
+ * overrides a tombstone only for a generation above 0. The configuration has no members, because a walproposer would
+ * adopt any members and wait for them for ever, whereas without members it restarts. `newMembers` only marks the
+ * configuration as borrowed.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };
@@ -115,8 +119,9 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
- * The start that a seed has for a moment, while it reads remote WAL from before its true start. A safekeeper hashes nothing before
- * the start of its timeline. No real timeline begins at this LSN, so it also shows that the true start has to be put back.
+ * The start LSN that a seed has for a moment, while it reads remote WAL from before its true start. A safekeeper hashes
+ * nothing before the start of its timeline. No real timeline begins at this LSN, so it also shows that the true start
+ * has to be put back.
  */
 export const LOWERED_START_LSN = toLsn(1n);
 

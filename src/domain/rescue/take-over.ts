@@ -62,9 +62,9 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence may be
- * the old one, which puts the lost branches in doubt, and so costs a person's decision. The delay is also needed if a
- * member is gone, because the last seed has then only just completed the majority that a new compute needs.
+ * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence may be the
+ * old one, and a person would then have to decide whether the lost branches are still lost. The delay is also needed if
+ * a member is gone, because the last seed has then only just completed the majority that a new compute needs.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -153,8 +153,9 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
 }
 
 /**
- * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their history back.
- * Those whose branch point an `Unproven` compute has passed are left out too, and come into doubt (lost-branches.ts).
+ * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their
+ * history back. If an `Unproven` compute has written past a branch point, that branch is not listed as lost either, but
+ * is marked as in doubt (lost-branches.ts).
  */
 export function finish(
   input: RescueInput,

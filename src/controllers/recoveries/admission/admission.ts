@@ -23,7 +23,7 @@ export interface Slot extends Disposable, Pair {
   takeTurn(signal: AbortSignal): Promise<Turn>;
 }
 
-/** Dispose it after the pull, which lets the next recovery begin. */
+/** A recovery's turn for its final read and its pull. Dispose it after the pull, which lets the next recovery begin. */
 export interface Turn extends Disposable {
   /**
    * Resolves when the pull may begin, at once or soon. The final read may have chosen another donor than the planned
@@ -80,7 +80,7 @@ export class Admission {
   /** Running recoveries whose pull has succeeded, and that only read the copy back. */
   private readonly verifying = new WeakSet<Ticket>();
   private readonly waiting = new Map<ObjectKey, Ticket>();
-  /** The same tickets, the most exposed first. */
+  /** The waiting tickets in the order of {@link Exposure}: the timeline most at risk comes first. */
   private readonly queue = new RecoveryQueue<Ticket>(byExposure);
   /** Timelines that were asked to try again and have not done so yet. */
   private readonly notified = new Set<ObjectKey>();
@@ -119,7 +119,8 @@ export class Admission {
   }
 
   /**
-   * Returns a slot, or undefined while the limits or more exposed timelines prevent it. The candidate is then queued.
+   * Returns a slot, or undefined while the limits or timelines that are more at risk prevent it. The candidate is then
+   * queued.
    */
   tryEnter(candidate: Candidate): Slot | undefined {
     const ticket = this.enqueue(candidate);
@@ -198,8 +199,8 @@ export class Admission {
   }
 
   /**
-   * Estimates the time of a pull from its size, before any has ended. Without that, the next pulls would be prepared
-   * only after the first ones.
+   * Estimates the time of a pull from its size, as long as no pull has ended. Without an estimate, the next recoveries
+   * would be prepared only after the first pulls have ended.
    */
   private guessPullMs(): number {
     const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));
@@ -223,7 +224,7 @@ export class Admission {
     return budget;
   }
 
-  /** Queued tickets that may enter now, the most exposed first. */
+  /** Queued tickets that may enter now. The timeline most at risk comes first. */
   private next(): Ticket[] {
     return this.queue.takeSlots(this.budget(), ({ key }) => !this.running.has(key));
   }

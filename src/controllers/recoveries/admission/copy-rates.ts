@@ -20,7 +20,10 @@ export class CopyRates {
     this.closed = closed;
   }
 
-  /** Undefined for no limit. Copies that have started count at the rate of that time. */
+  /**
+   * Sets the rate; undefined means no limit. Copies that have already started keep the rate that applied at their
+   * start.
+   */
   setRate(bytesPerSecond: number | undefined): void {
     if (bytesPerSecond === undefined) this.usedUntilMs.clear();
     this.bytesPerSecond = bytesPerSecond;

@@ -27,8 +27,8 @@ export class RecoveryQueue<Item extends Pair> {
   }
 
   /**
-   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. Other items do not
-   * hold up later ones. All items stay queued.
+   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. An item that gets none
+   * does not hold up later ones. All items stay queued.
    */
   takeSlots(budget: ConcurrencyBudget<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];
