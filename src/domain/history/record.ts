@@ -1,7 +1,7 @@
 import { lastUpTo } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { type Generation, INVALID_GENERATION } from '../membership.ts';
-import { type Observation, type ReplicaStatus } from '../observation.ts';
+import { answersOf, type Observation, type ReplicaStatus } from '../observation.ts';
 import type { Term, TermLsn } from '../term.ts';
 import {
   beginsEarlier,
@@ -177,13 +177,15 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 /**
  * Ignores each `peer_horizon_lsn` that belongs to a history which a rescue gave up. Safekeepers learn the value from
  * each other through the storage broker, also from a disk that is older than the rescue. A value is from the old
- * history if no replica of the new history has committed that far.
+ * history if no replica of the new history has got that far.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
-  const ends = [...observation.values()].flatMap(({ answer }) =>
-    answer.kind === 'Status' && relate(baseline, answer.status).kind !== 'Other' ? answer.status.commitLsn : [],
+  const logs = answersOf(observation).flatMap(({ status }) =>
+    relate(baseline, status).kind === 'Other' ? [] : status,
   );
+  // A safekeeper forgets its last commit position in a restart, so all WAL of the most advanced log counts.
+  const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>
     status.peerHorizonLsn > furthest ? { ...status, peerHorizonLsn: INVALID_LSN } : status;

@@ -185,6 +185,16 @@ test('an uncommitted tail does not make a horizon from before a rescue count', (
   expect(statesOf(answers, { ...baseline, rescue: 'a'.repeat(12) })).toBe('Present,Present,Lost');
 });
 
+test('after a rescue, a horizon within the most advanced log still shows that the others went back', () => {
+  const [ahead, back] = [
+    changed(written(2_000, [3, 1]), { commitLsn: 900n, peerHorizonLsn: 2_000n }),
+    written(900, [3, 1]),
+  ];
+  expect(statesOf({ 1: back, 2: ahead, 3: back }, { ...baseline, rescue: 'a'.repeat(12) })).toBe(
+    'Hollow,Present,Hollow',
+  );
+});
+
 test('the record follows the commits of a history that nobody has accepted yet', () => {
   const further = written(2_000, [3, 1]);
   const planned = planRecovery(
