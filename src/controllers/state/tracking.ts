@@ -184,7 +184,7 @@ const COUNT_MAX = 25_000;
  * If more timelines than this have a problem, the cluster reports one *mass loss*, because nobody would read a report
  * on each.
  */
-const ITEMIZED_COUNT_MAX = 500;
+const ITEMIZED_COUNT_MAX = 100;
 
 /** The `Tracking` of each timeline that is being worked on. A healthy timeline has one only during its reconcile. */
 export class Trackings {

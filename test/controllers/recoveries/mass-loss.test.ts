@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Trackings } from '../../../src/controllers/state/tracking.ts';
 import { Stage } from '../../support/controllers/stage.ts';
 
-/** Every loss counts as a mass loss: the referee would take minutes for 500 timelines. */
+/** Every loss counts as a mass loss: the referee would be slow for more than 100 timelines. */
 async function ready(timelines: number, spec = {}): Promise<Stage> {
   const spy = vi.spyOn(Trackings.prototype, 'isMassLoss', 'get').mockReturnValue(true);
   onTestFinished(() => spy.mockRestore());
@@ -14,7 +14,7 @@ test('a mass loss begins with the scan that shows it, and lasts until its recove
   const after = (length: number, isBusy: boolean) => (
     trackings.followScan(Array.from({ length }), isBusy), trackings.isMassLoss
   );
-  expect([after(500, true), after(501, false), after(0, true), after(0, false)]).toEqual([false, true, true, false]);
+  expect([after(100, true), after(101, false), after(0, true), after(0, false)]).toEqual([false, true, true, false]);
 });
 
 test('a status shows the loss and its end, and in between only a fence that interrupts a compute', async () => {
