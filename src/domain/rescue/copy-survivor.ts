@@ -1,8 +1,11 @@
 import { compareLogEnds } from '../log-position.ts';
+import { type Lsn, maxLsn } from '../lsn.ts';
+import type { ReplicaStatus } from '../observation.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { forkBetween, type Log, relate } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
+import { branchesBeyond } from './branches.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import { isUnheard, type RescueInput } from './rescue-plan.ts';
 import type { SurvivorRescue, SurvivorRescueIn } from './rescue.ts';
@@ -18,9 +21,28 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
   const status = survivor?.status;
   if (status === undefined || status.flushLsn < rescue.keepLsn) return abandon(input, rescue);
   if (pageserver.kind === 'Unknown') return { kind: 'Wait', on: 'Pageserver' };
+  const lsn = forgottenBranchPoint(input, rescue, status);
+  if (lsn !== undefined) return { kind: 'SetCommit', id: rescue.survivor, lsn };
   if (!isExposedToCrash(input, status) || emptyRecords === 'Needed')
     return enterWithSurvivor(input, rescue, { phase: 'Copying', hadQuorum: false, lsn: status.flushLsn });
   return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
+}
+
+/**
+ * The furthest branch point that the pageserver lacks, and that the survivor has but does not know to be committed. A safekeeper
+ * forgets its last commit position in a restart. Without a compute nothing would tell it again, so the pageserver would never read
+ * that WAL, and the branches would wait for ever.
+ */
+function forgottenBranchPoint(
+  { pageserver }: RescueInput,
+  { lostBranches }: SurvivorRescue,
+  survivor: ReplicaStatus,
+): Lsn | undefined {
+  if (pageserver.kind !== 'Position' || survivor.compute === 'Streaming') return undefined;
+  const points = branchesBeyond(pageserver, maxLsn(pageserver.lowestLsn, survivor.commitLsn))
+    .filter(({ timelineId, lsn }) => lsn <= survivor.flushLsn && !lostBranches.includes(timelineId))
+    .map(({ lsn }) => lsn);
+  return points.length === 0 ? undefined : points.reduce(maxLsn);
 }
 
 /**

@@ -50,7 +50,7 @@ export type Detour = Pick<PageserverFacts, 'term' | 'compute' | 'keepsEmptyRecor
 
 export type SurvivorPhase =
   /**
-   * The pageserver uploads its position, if a crash would take it back to WAL that the survivor lacks. No replica has
+   * The pageserver uploads its position, if a crash would take it back to WAL that the survivor lacks. No WAL has
    * been changed yet.
    */
   | { readonly phase: 'Uploading' }

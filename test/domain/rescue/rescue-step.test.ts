@@ -218,6 +218,19 @@ test('of two replicas with a history that was given up, one is moved away where 
   expect(step([short, ...input.replicas])).toEqual({ kind: 'MoveAway', id: 1n });
 });
 
+test('a survivor learns again that its WAL up to a branch point is committed, so that the pageserver reads it', () => {
+  const stepWith = (commitLsn: bigint) => {
+    const pageserver = position(1_000n, { branches: [{ timelineId: 'branch', lsn: 1_500n }] });
+    const { input, plan } = situation(
+      { 1: LOST, 2: changed(written(2_000, [3, 1]), { commitLsn }), 3: LOST },
+      { pageserver },
+    );
+    return nextRescueStep(input, beginRescue(input, plan));
+  };
+  expect(stepWith(900n)).toEqual({ kind: 'SetCommit', id: 2n, lsn: 1_500n });
+  expect(stepWith(1_500n)).toMatchObject({ rescue: { phase: 'Copying' } });
+});
+
 test('the seeds get another writer when a foreign compute wins their term', () => {
   const foreign = written(2_000, [2, 100], [3, 500], [4, 1_500]);
   const baseline = recordOf(written(1_000, [2, 100], [4, 500]), { decidedLsn: 500n, replacedBytes: 500n });
