@@ -4,7 +4,7 @@ import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
+import { hasBegunAgain, hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
@@ -222,7 +222,8 @@ class Game {
   /** A whole round has to pass in which nothing changes; in a healthy cluster, without any write. */
   private async expectRest(): Promise<void> {
     const { world, referee } = this;
-    const isAllWell = () => world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline));
+    const isAllWell = () =>
+      world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline) && !hasBegunAgain(world, timeline));
     const activity = () =>
       `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
     for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {

@@ -93,13 +93,11 @@ export function followPageserver(
   ingested: Ingested | undefined,
 ): Baseline | undefined {
   if (known === undefined) return undefined;
-  const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
+  const all = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
+  const related = all.filter((log) => !isSuperseded(log, all, ingested));
   const isResumed = (log: Log) => beginsEarlier(log, known) && log.lastLogTerm === known.resumedTerm;
-  // A compute may have sent the same commits to two logs with different terms. Both logs then have the pageserver's
-  // last commit, so that commit is no reason to leave the baseline.
-  const isOnBaseline = related.some((log) => log.kind !== 'Other' && hasTakenCommit(log, known.startLsn, ingested));
   const isTaken = (log: Log & Relation) =>
-    !isOnBaseline && log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
+    log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
   // A log that begins later does not count if the pageserver has other WAL: after a crash, the pageserver may have
@@ -114,6 +112,21 @@ export function followPageserver(
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
+}
+
+/**
+ * Whether the pageserver follows the baseline and not this log: a log of the baseline has the pageserver's last commit, which lies after
+ * the point where the two diverge. Both logs can have that commit, if a compute was elected again on an old disk and has sent its WAL a
+ * second time. Then the later term wins, because the compute can go on only with that.
+ */
+function isSuperseded(
+  log: Log & Relation,
+  all: ReadonlyArray<Log & Relation>,
+  ingested: Ingested | undefined,
+): boolean {
+  const hasCommit = (each: Log) => hasTakenCommit(each, maxLsn(log.sharedLsn, log.timelineStartLsn), ingested);
+  const wins = (each: Log) => hasCommit(each) && (!hasCommit(log) || each.lastLogTerm >= log.lastLogTerm);
+  return log.kind === 'Other' && all.some((each) => each.kind !== 'Other' && wins(each));
 }
 
 /**

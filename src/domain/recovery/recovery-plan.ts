@@ -26,7 +26,7 @@ import {
 } from '../members/membership-change.ts';
 import { askController, controllerObjection } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import { describeInterruption, makeProposal, survivorDecision } from './proposal.ts';
+import { describeInterruption, isSurvivorDecision, makeProposal, survivorDecision } from './proposal.ts';
 import {
   planConflict,
   describeUnchecked,
@@ -119,7 +119,10 @@ export function planRecovery(given: PlanInput): Planned {
 }
 
 /** Updates the baseline if Neon has gone on with another history by itself, because that cannot be undone. */
-function followNeon({ baseline, ingested }: PlanInput, statuses: readonly ReplicaStatus[]) {
+function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
+  // `restore` cannot ask the pageserver. While it copies a rescue's survivor, only the operator may choose another history.
+  if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
+    return baseline;
   const followed = followConflict(baseline, statuses, ingested);
   // Look for an earlier loss only if the pageserver's position is known. Otherwise no rescue could accept that loss.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
