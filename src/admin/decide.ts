@@ -130,8 +130,8 @@ async function readAgain(client: KubeClient, shown: OpenProposal, signal: AbortS
 function unnoticed({ metadata }: SafekeeperTimeline): Failure {
   return new Failure(
     'DeadlineExceeded',
-    `this proposal for timeline ${metadata.name} was decided once before, and the operator has not taken notice of ` +
-      `that being withdrawn within ${limits.noticeTimeoutMs / 1_000} s: is it running? Then decide again`,
+    `this proposal for timeline ${metadata.name} was decided once before. The operator has not noticed ` +
+      `the withdrawal of that decision within ${limits.noticeTimeoutMs / 1_000} s: is it running? Then decide again`,
   );
 }
 

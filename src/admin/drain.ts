@@ -47,9 +47,9 @@ export async function drain(
     '',
     'What may go wrong:',
     '- Each running compute pauses its commits for about a second.',
-    `- Safekeeper ${safekeeper} never becomes empty while the storage controller gives it new timelines: pause it there first.`,
+    `- Safekeeper ${safekeeper} never becomes empty while the storage controller gives it new timelines: pause the safekeeper in the storage controller first.`,
     '- Until the migration of a timeline ends, its commits need a majority of both the old and the new safekeepers.',
-    `- While safekeeper ${safekeeper} is unreachable, the rest waits. Stop it when status.replacements says that all have moved.`,
+    `- While safekeeper ${safekeeper} is unreachable, no further timeline moves. Stop the safekeeper only when status.replacements says that all timelines have moved.`,
   ])
     console.warn(line);
   if (!yes) await confirm(console, 'the id of the safekeeper to drain', String(safekeeper));
@@ -70,7 +70,7 @@ function refuseUnlessPossible(
   if (status?.observedGeneration !== metadata.generation)
     throw refused('the operator has not read the cluster yet: is it running?');
   if (spec.drain?.some((entry) => entry.safekeeper === Number(to)) === true)
-    throw refused(`safekeeper ${to} is drained itself`);
+    throw refused(`safekeeper ${to} is itself being drained`);
   if (!isReachable(to)) throw refused(`safekeeper ${to} is unreachable, or is not in the cluster`);
   const replace = commandOf(
     { kind: 'Replace', safekeeper: Number(safekeeper), by: Number(to) },

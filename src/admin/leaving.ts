@@ -155,7 +155,7 @@ export function notLeaving(
 export function staying({ shared }: Survey, successor: SafekeeperId): string[] {
   if (shared === 0) return [];
   return [
-    `${count(shared)} ${shared === 1 ? 'is' : 'are'} on safekeeper ${successor} already: name another one for them afterwards.`,
+    `${count(shared)} ${shared === 1 ? 'is' : 'are'} on safekeeper ${successor} already: afterwards, name another safekeeper to take them.`,
   ];
 }
 

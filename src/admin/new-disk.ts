@@ -107,7 +107,7 @@ function alternativeTo(
   const { view, id, outage } = facts;
   const quoted = (action: Action) => `\`${commandOf(action, { namespace, cluster: view.name, connectionArguments })}\``;
   if (outage?.remedy === 'GiveUpDisk' && reason === 'Indispensable')
-    return `. If it never returns, give up what only it has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
+    return `. If it never returns, give up the commits that only it has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
   if (reason !== 'MajorityOnOneNode' && reason !== 'MajorityInOneZone') return '';
   const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
   return `, or accept that with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
@@ -174,7 +174,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
   const canMove = isDown && volume !== undefined && nodeOfVolume(volume, nodes) === undefined;
   const avoided = [...disk.avoidNodes, ...disk.avoidZones];
   return [
-    `PVC ${disk.claim} will be replaced by an empty one. The safekeeper gives up all replicas on it, and its quarantine.`,
+    `PVC ${disk.claim} will be replaced by an empty one. The safekeeper gives up all replicas on it, including those in quarantine/.`,
     ...(disk.acceptsLoss === true
       ? [
           `Commits that no other disk has may be lost: ${whyIndispensable(facts.view, facts.id)}.`,
@@ -191,7 +191,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
       : []),
     `Its pod will be deleted${isDown ? ` without waiting for node ${home} to confirm that it has stopped` : ''}. ${disk.acceptsLoss === true ? 'The new pod seals the timelines that it cannot copy safely, and the status names the next step.' : 'The new pod copies from the other safekeepers, and commits pause for a moment.'}`,
     avoided.length === 0
-      ? 'Kubernetes chooses its node, and a local volume ties it to that one.'
-      : `It is kept off ${avoided.join(', ')}, where other safekeepers run.`,
+      ? "Kubernetes chooses the new pod's node, and a local volume then ties the pod to that node."
+      : `The new pod is kept off ${avoided.join(', ')}, where other safekeepers run.`,
   ];
 }

@@ -66,7 +66,9 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
 async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags: RepairOptions) {
   const { name, uid } = pod.metadata;
   if (findRestore(pod) !== undefined && !readsRoster(pod))
-    throw refused(`the restore container of pod ${name} reads no roster: set SAFEKEEPER_REPAIR in its env instead`);
+    throw refused(
+      `the restore container of pod ${name} does not read the operator's annotation: set SAFEKEEPER_REPAIR in its env instead`,
+    );
   const names = flags.timeline?.map(formatTenantTimelineId) ?? [];
   const annotations = { [podMarks.repair]: names.join() };
   await session.client.mergePatch(PODS, pod.metadata, { metadata: { uid, annotations } }, session.signal);

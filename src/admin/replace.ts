@@ -41,7 +41,7 @@ export async function replace(
     }
     await write(session, cluster, { replace: others });
     const moved = affected.movedByController;
-    const rest = moved === 0 ? '' : `; ${count(moved)} had been moved, and ${moved === 1 ? 'stays' : 'stay'} so`;
+    const rest = moved === 0 ? '' : `; ${count(moved)} had been moved, and ${moved === 1 ? 'stays' : 'stay'} there`;
     console.print(`${title} changed: safekeeper ${safekeeper} is not replaced${rest}`);
     return;
   }
@@ -65,7 +65,7 @@ function refuseUnlessSafe(
   if (status?.observedGeneration !== metadata.generation)
     throw refused('the operator has not read the cluster yet: is it running?');
   if (spec.replace?.some((entry) => entry.safekeeper === Number(by)) === true)
-    throw refused(`safekeeper ${by} is replaced itself`);
+    throw refused(`safekeeper ${by} is itself being replaced`);
   if (former === undefined)
     throw refused(`safekeeper ${safekeeper} is not in the cluster, so nobody would notice its return`);
   if (successor?.reachable !== true) throw refused(`safekeeper ${by} is unreachable, or is not in the cluster`);
@@ -75,7 +75,7 @@ function refuseUnlessSafe(
     );
   if (isUseless)
     throw refused(
-      `safekeeper ${by} has them already, so it cannot take the place of ${safekeeper}: start a new safekeeper, best with the id ${safekeeper} and an empty disk`,
+      `safekeeper ${by} already has these timelines, so it cannot take the place of ${safekeeper}: start a new safekeeper, best with the id ${safekeeper} and an empty disk`,
     );
   if (configured > 0 && spec.storageController === undefined)
     throw refused(
@@ -96,25 +96,25 @@ function consequences(
   const duration =
     recoveryMs === undefined
       ? 'How long that takes is not known, because nothing was restored here yet.'
-      : `That takes about ${formatAge(Math.ceil(copied / concurrent) * Math.max(recoveryMs, 1_000))}, by the last recoveries.`;
+      : `That takes about ${formatAge(Math.ceil(copied / concurrent) * Math.max(recoveryMs, 1_000))}, judging by the last recoveries.`;
   return [
     ...(copied > 0 || configured === 0
       ? [`Safekeeper ${by} gets a copy of ${count(copied)} of safekeeper ${safekeeper}. ${duration}`]
       : []),
     ...(sharedPlain > 0
       ? [
-          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores them until their spec.members name another one.`,
+          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores them until their spec.members name another safekeeper.`,
         ]
       : []),
     ...(configured > 0
       ? [
-          `The storage controller moves ${count(configured - shared)} from safekeeper ${safekeeper} to ${by}. That takes about ${formatAge(Math.ceil((configured - shared) / MIGRATIONS_MAX) * MIGRATION_MS)}, and ten times as long if its node does not even refuse connections.`,
+          `The storage controller moves ${count(configured - shared)} from safekeeper ${safekeeper} to ${by}. That takes about ${formatAge(Math.ceil((configured - shared) / MIGRATIONS_MAX) * MIGRATION_MS)}, and ten times as long if connections to the old safekeeper's node time out.`,
           ...staying(affected, by),
         ]
       : []),
     ...(exposed > 0
       ? [
-          `${affected.isPartial ? 'At least ' : ''}${count(exposed)} ${exposed === 1 ? 'lacks' : 'lack'} another replica, too, and may have to wait for it.`,
+          `${affected.isPartial ? 'At least ' : ''}${count(exposed)} ${exposed === 1 ? 'lacks' : 'lack'} another replica, too, and may have to wait until that replica is back.`,
         ]
       : []),
     '',

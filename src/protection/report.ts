@@ -24,7 +24,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   NewDisk: 'whose node was gone or drained, to give it a new volume',
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
-  ProveRestore: 'so that its restore container shows that it reaches its peers',
+  ProveRestore: 'to test whether its restore container reaches its peers',
   RemoveRestore: 'so that it starts without the restore container, which has kept it from starting',
   [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
 };

@@ -66,7 +66,9 @@ test('what was to move to a safekeeper that is drained goes on to the next one',
 test('drain says which timelines cannot move there', async () => {
   await prepare(CONTROLLER, '2');
   await run({ to: safekeeperId(2) });
-  expect(console.warned.join('\n')).toContain('1 timeline is on safekeeper 2 already: name another one');
+  expect(console.warned.join('\n')).toContain(
+    '1 timeline is on safekeeper 2 already: afterwards, name another safekeeper',
+  );
 });
 
 test.each<[string, Parameters<typeof prepare>, string]>([

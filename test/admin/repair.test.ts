@@ -120,7 +120,9 @@ describe('repair', () => {
     const name = formatTenantTimelineId(timeline);
     const [{ status }] = session.lists['safekeeperclusters'] as [{ status: object }];
     const [, , third] = session.lists['pods'] as Array<ReturnType<typeof podOf>>;
-    await expect(repair(session, THIRD, { timeline: [timeline] })).rejects.toThrow('reads no roster');
+    await expect(repair(session, THIRD, { timeline: [timeline] })).rejects.toThrow(
+      "does not read the operator's annotation",
+    );
 
     third!.spec.initContainers[0]!.args.push('--roster=/roster');
     const sleep = async () => {

@@ -65,9 +65,9 @@ describe('replace', () => {
   test.each<[string, () => Promise<void>, string]>([
     ['a safekeeper that still answers', () => putCluster({}, false), 'safekeeper 3 still responds'],
     [
-      'for a successor that is replaced itself',
+      'for a successor that is itself being replaced',
       () => putCluster({ replace: [{ safekeeper: 4, by: 1 }] }),
-      'safekeeper 4 is replaced itself',
+      'safekeeper 4 is itself being replaced',
     ],
     [
       'members that only a storage controller can change, without one',
@@ -88,7 +88,7 @@ describe('replace', () => {
     await putCluster();
     for (const name of ['a', 'b']) await putTimeline(name);
     const error: unknown = await run({ by: safekeeperId(2) }).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ message: expect.stringContaining('safekeeper 2 has them already') });
+    expect(error).toMatchObject({ message: expect.stringContaining('safekeeper 2 already has these timelines') });
     expect(exitCodeOf(error)).toBe(EXIT.refused);
     expect(await entries()).toBeUndefined();
   });
@@ -127,7 +127,7 @@ describe('replace', () => {
     await world.put(timelineObject('c', { ...redundantStatus(), members: [1, 2, 4], replicas, replacement }));
     await run({ undo: true });
     expect(await entries()).toBeUndefined();
-    expect(console.printed.join('\n')).toContain('1 timeline had been moved, and stays so');
+    expect(console.printed.join('\n')).toContain('1 timeline had been moved, and stays there');
   });
 
   test.each([

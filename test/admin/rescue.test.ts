@@ -126,7 +126,7 @@ test('a rescue is cancelled, until its point of no return', async () => {
   await cluster.until(() => phase() === 'Seeding');
   expect(await rescue(cluster, '--cancel')).toMatchObject({
     code: 3,
-    timelines: [{ problem: expect.stringContaining('no return') }],
+    timelines: [{ problem: expect.stringContaining('too far to be cancelled') }],
   });
 });
 

@@ -163,7 +163,7 @@ test.each([
   [['-o', 'table'], 'Allowed choices are wide, json, yaml'],
   [['-o', 'json', '--watch'], '-o json cannot be watched'],
   [['--watc'], 'Did you mean --watch?'],
-  [['nope/x'], '"nope" is no type that is known here'],
+  [['nope/x'], '"nope" is not a known type'],
   [['approve'], 'names are missing'],
   [['approve', '-l', ''], 'names are missing'],
   [['approve', 'x', '-l', 'a=b'], 'give either names or a selector, not both'],

@@ -30,7 +30,7 @@ function troubleOf(restore: State | undefined, safekeeper: State, lastState?: St
 
 test.each([
   ['runs', ended(0), RUNNING, undefined],
-  ['refills its disk', RUNNING, INITIALIZING, /restore runs/],
+  ['refills its disk', RUNNING, INITIALIZING, /restore is still running/],
   ['has no image', undefined, waiting('ErrImagePull', 'not found'), /registry.safekeeper:1.*pulled/],
   ['has no image for restore', waiting('ImagePullBackOff', 'Back-off'), INITIALIZING, /registry.restore:1.*pulled/],
   [

@@ -68,7 +68,7 @@ function adviceOf({ result, note, timeline }: Case): string {
   const { rescue, internal, message = '' } = timeline.status ?? {};
   const advice: Record<Result, string> = {
     Healed: 'no rescue is needed any more.',
-    Changed: 'what is left has changed. Run rescue again for the new plan.',
+    Changed: 'the remaining WAL or replicas have changed. Run rescue again for the new plan.',
     UnderWay: 'still being rescued. The operator goes on; run rescue again to follow it.',
     Cancelled: 'the rescue is cancelled.',
     Retired: message,
@@ -87,8 +87,8 @@ function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Parti
     return 'rescued. The compute has written another history: save its new rows with pg_dump, then restart it.';
   if (compute === 'Started')
     return `rescued. A compute has connected. ${walLostBytes > 0 ? 'If it has been running since before the loss, it sends the WAL that is listed as lost again; the rescue has no proof of that. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
-  if (survivor !== undefined) return 'rescued. A running compute goes on. Restart those that hang in their start.';
-  return 'rescued. Restart computes that hang in their start. Leave one that still runs: it is taken over when it reaches the safekeepers.';
+  if (survivor !== undefined) return 'rescued. A running compute goes on. Restart computes that hang at startup.';
+  return 'rescued. Restart computes that hang at startup. Do not restart a compute that still runs: it continues on the new replicas when it reaches the safekeepers.';
 }
 
 export function noteLines({ problem, command }: Note): string[] {

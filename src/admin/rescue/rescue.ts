@@ -46,7 +46,7 @@ const GOALS = { Begin: 'Rescued', Cancel: 'Cancelled', Retire: 'Retired' } as co
 const NOTHING = {
   Begin: 'No timeline needs a rescue.',
   Cancel: 'No rescue is under way.',
-  Retire: 'No rescue is refused for good, so no timeline is retired.',
+  Retire: 'Nothing was retired: no timeline has a rescue that is permanently refused.',
 } as const;
 
 const WRITES_AT_ONCE = 16;
@@ -106,7 +106,7 @@ function caseToEnd(
   }
   return begun !== undefined && mayCancel(begun)
     ? { timeline, result: 'Ready' }
-    : { timeline, result: 'Refused', note: { problem: 'It is past its point of no return.' } };
+    : { timeline, result: 'Refused', note: { problem: 'The rescue has gone too far to be cancelled.' } };
 }
 
 function caseOf(
@@ -158,8 +158,8 @@ async function decide(
   if (ready.length > 0 && order !== 'Cancel') {
     say([
       order === 'Begin'
-        ? `Keep computes and pageservers running. After the rescue of ${count}, a lost disk that is found cannot join.`
-        : `This gives up ${count}. Nothing is deleted, but no safekeeper is kept running for that any more.`,
+        ? `Keep computes and pageservers running. After the rescue of ${count}, a lost disk that turns up cannot be used again.`
+        : `This gives up ${count}. Nothing is deleted, but a retired timeline no longer keeps a safekeeper from being stopped.`,
     ]);
     if (!yes) await confirm(console, 'the word', order === 'Begin' ? 'rescue' : 'retire');
   }

@@ -71,7 +71,10 @@ export class Ledgers {
     const { client, clock, log } = this.options;
     const ledger = new Ledger(table, configMapPages(client, metadata.namespace, metadata.uid ?? ''), (page) => {
       const fields = { cluster: keyOf(cluster), configMap: configMapName(page) };
-      log.warn(fields, 'A page of the ledger is damaged. It is written again, with what the operator still knows');
+      log.warn(
+        fields,
+        "A ConfigMap with the timelines' positions is damaged. It is written again, with what the operator still knows",
+      );
     });
     try {
       await ledger.load(signal);
@@ -137,7 +140,7 @@ export class Ledgers {
       const fields = { cluster: key, count: forgotten.length, first: forgotten.slice(0, LOGGED_NAMES_MAX) };
       this.options.log.warn(
         fields,
-        'Timelines went away under an operator that did not keep the ledger. They count as deleted',
+        "Some timelines disappeared while an operator ran that did not update the ConfigMaps with the timelines' positions. They count as deleted",
       );
     }
     const isCheckDue = nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS;
@@ -163,7 +166,10 @@ export class Ledgers {
     } catch (error) {
       if (signal.aborted || !(error instanceof Failure)) throw error;
       const fields = { cluster: key, detail: describeError(error) };
-      this.options.log.warn(fields, 'A page of the ledger was not written. The first page keeps its timelines');
+      this.options.log.warn(
+        fields,
+        "One of the ConfigMaps with the timelines' positions was not written. Its entries stay in the first ConfigMap",
+      );
       return 0;
     }
   }

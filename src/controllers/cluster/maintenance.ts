@@ -46,7 +46,8 @@ function repairableIds(cluster: ClusterRuntime): number[] {
 }
 
 /**
- * The fields of the status that say which safekeeper may stop, and from which pod and container restart that was read.
+ * The fields of the status that say which safekeeper may stop. Each safekeeper's entry also names the pod, and its
+ * count of container restarts, for which that was determined.
  */
 export function maintenanceOf(
   cluster: ClusterRuntime,

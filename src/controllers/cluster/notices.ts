@@ -105,7 +105,7 @@ export function noticesOf(
     RecordsIncomplete: when(
       cluster.timelines.ledgerProblem,
       (problem) =>
-        `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
+        `${REASONS.RecordsIncomplete} After a restart, the operator may mistake rolled-back volumes for healthy ones. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
     ),
   });
 }

@@ -21,12 +21,12 @@ import { censusOf, maintenanceOf, repairsOf, restartsWith } from './maintenance.
 
 const NEEDED: LastingBlocker = {
   reason: 'Needed',
-  message: 'another timeline in trouble cannot do without it',
+  message: 'another degraded timeline still needs this safekeeper',
   advice: { text: 'Follow the advice for that timeline first' },
   isPassing: false,
 };
 
-/** What the protection controller may know of a cluster. */
+/** The view of a cluster that the protection controller gets. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;

@@ -3,8 +3,8 @@ import { formatTimestamp } from '../../base/clock.ts';
 
 /**
  * Since when each safekeeper has been starting: since its pod was deleted for a repair, or since `restore` first
- * responded in its place. An entry stays until the safekeeper responds, so that a start which keeps failing gets late.
- * It affects only what people are told.
+ * responded in its place. An entry stays until the safekeeper responds, so that a start which keeps failing is
+ * eventually reported as overdue. It affects only what people are told.
  */
 export function startsOf(
   safekeepers: NonNullable<SafekeeperClusterStatus['safekeepers']>,

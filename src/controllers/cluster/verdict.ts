@@ -16,7 +16,7 @@ import { findForgottenSeals } from './forgotten-seals.ts';
 import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
-  /** The steps for these follow the message. Absent where timelines or outages have their own steps. */
+  /** The causes whose advice is appended to the message. Absent if the advice comes from timelines or node outages. */
   readonly causes?: readonly Cause[] | undefined;
 }
 
@@ -218,7 +218,7 @@ export function describeUnavailable(count: number): string {
 }
 
 function allDisksEmpty(count: number): ClusterVerdict {
-  const message = `all safekeepers were empty when the operator came back, and had ${count} timelines or more before.`;
+  const message = `all safekeepers were empty when the operator came back, although they had at least ${count} timelines before.`;
   return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
@@ -292,7 +292,7 @@ function describeDeadNodes(outages: readonly Outage[]): string | undefined {
   return nodes.length === 0 ? undefined : `${nameAll('node', nodes)} ${nodes.length === 1 ? 'is' : 'are'} down`;
 }
 
-/** `pod a and safekeepers 1 and 3` */
+/** Names pods and safekeepers in one phrase, such as `pod a and safekeepers 1 and 3`. */
 function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: string }>): string {
   return [...new Set(all.map(({ kind }) => kind))]
     .map((kind) =>

@@ -18,7 +18,7 @@ export const QUORUM_UNKNOWN: Condition = {
   type: 'QuorumIntact',
   status: 'Unknown',
   reason: 'Observing',
-  message: 'Too few members are reachable to know.',
+  message: 'Too few members are reachable to tell.',
 };
 export const AVAILABLE: Condition = { type: 'Available', status: 'True', reason: 'MajorityReachable', message: '' };
 export const AVAILABILITY_UNKNOWN: Condition = {

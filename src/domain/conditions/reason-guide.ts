@@ -26,8 +26,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Recovered: { todo: undefined },
   Resumed: { todo: undefined },
   ReplicaLost: {
-    todo: 'Nothing, if Stalled is False: the operator restores the replica.',
-    more: 'Leave the other safekeepers alone until it has; another lost disk may lose commits.',
+    todo: 'Do nothing while Stalled is False: the operator restores the replica.',
+    more: 'Leave the other safekeepers alone until the replica is restored, because another lost disk may lose commits.',
   },
   ReplicaUnreachable: {
     todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate.',
@@ -39,7 +39,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'Without them the copy might lack acknowledged commits.',
   },
   WaitingForCompute: {
-    todo: prose`Nothing, unless ${code('spec.recovery.fencing')} is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.`,
+    todo: prose`Do nothing, unless ${code('spec.recovery.fencing')} is Never. In that case stop the compute for a moment, or set the field to Always, which allows a restart of the compute's walproposer.`,
   },
   ReplicaDetached: {
     todo: 'If a pod has just returned, wait a minute: computes may have cached its old address.',
@@ -50,8 +50,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`The cluster's ${code('status.protection.history')} has ${link('each restart and its result', '../guides/protection.md#repairs')}.`,
   },
   Restarting: {
-    todo: 'Nothing, but stop no other safekeeper.',
-    more: 'After two minutes it counts as unreachable, and gets a warning.',
+    todo: 'Do nothing, and stop no other safekeeper.',
+    more: 'After two minutes the stopped safekeeper counts as unreachable, and gets a warning.',
   },
   Queued: {
     todo: 'Nothing.',
@@ -59,13 +59,13 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Migrating: {
     todo: 'Nothing.',
-    more: 'If it lasts, the message has the last response of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
+    more: 'If the migration does not end, the message has the last response of the storage controller. Until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
   },
   Pulling: { todo: undefined },
   Verifying: { todo: undefined },
-  RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.' },
+  RetryBackoff: { todo: 'Do nothing yet. The message has the error of the last attempt.' },
   CommitsWaiting: {
-    todo: prose`Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever ${code('spec.recovery.maxRate')} says.`,
+    todo: prose`Do nothing while Stalled is False. After the grace period the operator restores this timeline first, ignoring ${code('spec.recovery.maxRate')}.`,
     more: 'Otherwise remove the cause that the condition Stalled names. Then find out why the other member lags: its disk, or its connection to the compute.',
   },
   RecoveryStarted: { todo: undefined },
@@ -77,7 +77,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Remove the cause that the message names.',
     more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
   },
-  RecoveryProposed: { todo: 'Approve it if you agree.' },
+  RecoveryProposed: { todo: 'Approve the proposed recovery if you agree with it.' },
   ApprovalNeeded: {
     todo: 'Approve the proposal.',
     more: 'The timeline’s message names the donor and the recipient.',
@@ -99,12 +99,12 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`Bring the disks back if you can. Otherwise ${link('rescue the timeline', 'lost-timelines.md')}, which then goes on from the pageserver under its old id.`,
   },
   Retired: {
-    todo: 'Start no compute on it.',
+    todo: 'Start no compute on this timeline.',
     more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: except for a lost branch, nothing else stores that the timeline is retired.`,
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline.',
-    more: prose`The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.`,
+    todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
+    more: prose`The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.`,
   },
   BranchInDoubt: {
     todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message.',
@@ -112,7 +112,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute refills it.`,
-    more: prose`With ${code('injectRestore')} the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
+    more: prose`With ${code('injectRestore')} the operator restarts the pod to do that. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
@@ -127,7 +127,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplacedSafekeeperRuns: {
     todo: 'Stop that safekeeper now, and make sure that nothing starts it again.',
-    more: prose`If it should come back instead, remove its entry from ${code('spec.replace')} of the cluster, as long as the timelines have not been copied yet.`,
+    more: prose`If it should come back instead, remove its entry from ${code('spec.replace')} of the cluster, which is possible only while the timelines have not been copied yet.`,
   },
   RecipientDiskFull: {
     todo: 'Free space on the recipient’s disk or enlarge its volume.',
@@ -148,7 +148,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`${code('spec.clusterRef')} is immutable: if it is wrong, delete this object and create it again.`,
   },
   MembersUnknown: {
-    todo: prose`Name the safekeepers of the timeline in ${code('spec.members')}, also one that has lost its replica: without it the loss is not noticed.`,
+    todo: prose`Name the safekeepers of the timeline in ${code('spec.members')}, including any that has lost its replica. Otherwise that loss is not noticed.`,
     more: 'A wrong list may lose commits, so the operator does not guess.',
   },
   TimelineNotFound: {
@@ -180,8 +180,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
   },
   LeftoverReplicas: {
-    todo: 'Nothing is urgent: they only take space.',
-    more: prose`Without generations Neon leaves them after every deletion. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes its SafekeeperTimeline. If you delete that object earlier, it is created again.`,
+    todo: 'Nothing is urgent: the leftover replicas only take disk space.',
+    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes its SafekeeperTimeline. If you delete that object earlier, it is created again.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
@@ -209,7 +209,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   PageserverStuck: {
     todo: 'Read the log of the pageserver.',
-    more: 'If it does not reach the broker or the safekeepers, mend that. If it cannot decode their WAL, volumes may have gone back unseen: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep both, and do not restart the pageserver.',
+    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode their WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep the data of both, and do not restart the pageserver.',
   },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
@@ -221,7 +221,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecordsIncomplete: {
     todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,
-    more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and ${code('restore')} may know only old positions, and miss a rollback.`,
+    more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and ${code('restore')} may know only old WAL positions, and so miss a rolled-back volume.`,
   },
   AnotherOperator: {
     todo: prose`Stop one of the two operators, or limit it to other namespaces with ${code('--namespace')}.`,
@@ -238,7 +238,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'Other objects are not affected.',
   },
   SafekeeperIdZero: {
-    todo: 'Nothing now: the timelines are healed like any others.',
+    todo: 'Do nothing for now: the timelines are healed like any others.',
     more: prose`${link('Replace it', '../guides/replacing.md')} by one with another id before you turn membership generations on. Never change the id of a safekeeper.`,
   },
 };

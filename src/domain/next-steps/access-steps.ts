@@ -1,6 +1,7 @@
 import type { Advice } from '../advice.ts';
 
-// What a person should do if the operator cannot use a safekeeper or the storage controller. Both tables share it.
+// What a person should do if the operator cannot use a safekeeper or the storage controller. Used by both
+// cluster-steps.ts and timeline-steps.ts.
 
 export type AccessCause =
   | {
@@ -18,11 +19,11 @@ export function restoreAccess(cause: AccessCause): Advice {
     case 'IdConflict':
       if (cause.hasFormerProcess)
         return {
-          text: 'The second address is a process that has outlived its pod: reconnect its node or switch that off, and keep the new pod',
+          text: "The safekeeper's old process may still run at the second address, although its pod is gone. Reconnect that process's node or switch the node off, and keep the new pod",
         };
       return cause.isListed
         ? { text: 'Correct spec.safekeepers of the cluster' }
-        : { text: 'Give every safekeeper an id of its own, and delete the pod that should not have this one' };
+        : { text: 'Give every safekeeper an id of its own, and delete the pod that should not have this id' };
     case 'TokenRefused':
       return cause.secret === undefined
         ? { text: 'Set spec.auth.tokenSecretRef of the cluster' }

@@ -3,12 +3,12 @@ import type { SafekeeperId } from '../ids.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
 import type { Alternative } from './way.ts';
 
-// The work on a disk, on an object or in Neon that ends each cause. The timelines' table decides whether it is the
-// next step: in a pod, for example, a restart takes the place of work on the disk.
+// For each cause of trouble, the manual work that removes it: on a disk, on an object or in Neon. timeline-steps.ts
+// decides whether that work is the next step: in a pod, for example, a restart takes the place of work on the disk.
 
 type Ids = readonly SafekeeperId[];
 
-/** What each kind of cause has to tell. */
+/** The details that the advice needs, for each kind of cause. */
 interface Causes {
   /** `members` is set if `restore` cannot find them out. */
   BadReplica: {
@@ -25,8 +25,8 @@ interface Causes {
   ChangeUnfinished: { readonly target: Ids | undefined };
   ChangeMissed: { readonly knownBy: Ids };
   /**
-   * Only the storage controller knows of a change. With `finished` it has finished that change, and does not repeat it,
-   * even if all disks that knew of it were rolled back.
+   * Only the storage controller knows of a change. `finished` is set if the controller has completed that change. It
+   * then does not repeat it, even if all disks that knew of it were rolled back.
    */
   ChangeUnknown: {
     readonly target: Ids;
@@ -55,7 +55,7 @@ const NOTES_ON_ORIGIN = {
   NoGenerations: 'Use membership generations, so that computes cannot create timelines.',
   ComputeIgnoresGenerations:
     'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
-  PerhapsCopy: 'If only a copy was interrupted, the safekeeper loads it at any start.',
+  PerhapsCopy: 'If the cause is only an interrupted copy, the safekeeper loads the replica at its next start.',
 };
 
 const FINISH = 'Finish or repeat the membership change';
@@ -83,12 +83,12 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     };
   },
   RepairLacksWitnesses: ({ id }) => ({
-    text: `Keep safekeeper ${id} running. Its repair needs the members that are away`,
+    text: `Keep safekeeper ${id} running. Its repair has to wait for the unreachable members`,
   }),
   CopyNotLoaded: ({ id }) => ({ text: `Restart safekeeper ${id}` }),
   Sealed: ({ id }) => ({ text: `Restart safekeeper ${id} with restore` }),
   Stuck: ({ id, hasCompute }) => ({
-    text: `Check its log and its disk, and restart safekeeper ${id}`,
+    text: `Check the safekeeper's log and disk, and restart safekeeper ${id}`,
     note: hasCompute ? undefined : 'If no compute connects then, check that neon.safekeepers names it.',
   }),
   ChangeUnfinished: ({ target }) =>
@@ -96,7 +96,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
       ? { text: FINISH }
       : { ...finishChange(target), note: `Or abort the change with ${MENTIONS.abortMigration}.` },
   ChangeMissed: ({ knownBy }) => ({
-    text: `Send the configuration of safekeeper ${knownBy.join(' and ')} there`,
+    text: `Send the configuration of safekeeper ${knownBy.join(' and ')} to the members that missed it`,
     action: { kind: 'Request', method: 'PUT', rest: '/membership' },
   }),
   ChangeUnknown: ({ target, finished }) => ({
@@ -104,8 +104,8 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     note:
       finished === undefined
         ? undefined
-        : 'If that changes nothing while all of these run, their disks have gone back in time, and later commits may be lost. ' +
-          `To go on without those, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
+        : 'If that changes nothing while all these safekeepers run, their disks were rolled back, and later commits may be lost. ' +
+          `To go on without those commits, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
   ConfigurationDiffers: () => ({ text: 'Repeat the migration that the storage controller did last' }),
@@ -114,7 +114,10 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
       `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name it in spec.members. ` +
       'If it is a former member, stop the compute first, and put it back into neon.safekeepers too, in place of the safekeeper that replaced it',
   }),
-  DeletedAtController: () => ({ text: 'If the other safekeepers keep it, send them this', action: DELETE_REPLICA }),
+  DeletedAtController: () => ({
+    text: 'If the other safekeepers still have the timeline, delete it there with this request',
+    action: DELETE_REPLICA,
+  }),
   PartlyDeleted: ({ left }) => ({
     text: `If the deletion was intended, delete the timeline on safekeeper ${left.join(' and ')}, too`,
     action: DELETE_REPLICA,
@@ -125,7 +128,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     action: { kind: 'AnnotateTimeline', ...keep },
   }),
   ClusterGone: ({ selector }) => ({
-    text: 'No timeline is deleted with its object',
+    text: 'Deleting the objects deletes no timeline',
     action: { kind: 'DeleteObjects', selector },
   }),
 };
@@ -136,7 +139,7 @@ export function workFor(cause: HandCause): Advice {
   return (WORK[cause.kind] as (cause: HandCause) => Advice)(cause);
 }
 
-/** The way out that gives something up, if the cause has one. */
+/** The alternative to the manual work, if the cause has one. An alternative always gives something up. */
 export function insteadOf(cause: HandCause): Alternative | undefined {
   if (cause.kind !== 'OutsiderAhead') return undefined;
   return {

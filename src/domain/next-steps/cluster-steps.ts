@@ -9,14 +9,14 @@ import { type Alternative, isAlternative, marked, type Way } from './way.ts';
 
 // The table that says what a person should do about a cluster: for its message, the plugin and the page.
 
-/** Advice that a status has stored, such as the answer of the timelines' table. */
+/** Advice that a status has stored, such as the result of timeline-steps.ts. */
 export interface Quote {
   readonly text: string;
   readonly command?: string | undefined;
   readonly alternative?: (Alternative & Pick<Quote, 'command'>) | undefined;
 }
 
-/** What each kind of cause has to tell. `who` names timelines. */
+/** The details that the advice needs, for each kind of cause. `who` names timelines. */
 interface Causes {
   /** `webhook` is the configuration that may hold pods and drains back. `retry` is an annotation that wakes workloads. */
   NoOperator: {
@@ -32,10 +32,10 @@ interface Causes {
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
   Unlisted: { readonly id: number };
   PodUnknown: Quote;
-  /** Its pod waits in `restore` for ever. */
+  /** A replaced safekeeper still has a pod, which waits in `restore` for ever. */
   ReplacedSafekeeperStarts: { readonly id: number };
   PlannedRestart: object;
-  /** New pods are starting, or `restore` is at work in them, and that is not late yet. */
+  /** New pods are starting, or `restore` is at work in them, and that has not taken too long yet. */
   PodsStart: object;
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
@@ -49,17 +49,19 @@ interface Causes {
     readonly isDiskExpected: boolean;
   };
   RescueBlocked: Quote;
-  /** For the cluster's message, which quotes no timeline. */
+  /**
+   * Some rescues are blocked. Used in the cluster's own message, which does not repeat the advice of single timelines.
+   */
   RescuesBlocked: object;
   RestoreWaits: { readonly ids: readonly number[]; readonly pod: string | undefined };
-  /** Not even the names of their timelines are known. */
+  /** All safekeepers are empty, and the operator does not know which timelines they had. */
   AllDisksEmpty: object;
   TimelinesMissing: { readonly count: number };
   StormBrake: object;
   PageserverStuck: object;
   OnlySealsLeft: object;
   ClusterStalled: { readonly text: string };
-  /** Without `selector` it is one timeline. */
+  /** `selector` is absent if only one timeline waits for approval. */
   ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
   TimelineBlocked: Quote;
   /** The timelines need nothing but the return of a safekeeper. */
@@ -82,7 +84,7 @@ export type Cause<About = never> = {
   [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
 }[CauseKind];
 
-/** A way, whose command is an action or a quoted line. */
+/** A step whose command is either an action, or a command line that was taken from a stored status. */
 type Quoting<Base> = Base & Pick<Quote, 'command'>;
 export type Step<About, Base = Advice> = Quoting<Base> & { readonly about?: About | undefined };
 
@@ -91,7 +93,7 @@ export interface NextSteps<About> {
   readonly caution: Advice | undefined;
   /** Undefined if there is nothing to do. */
   readonly recommended: Step<About> | undefined;
-  /** The cheapest comes first. */
+  /** The alternative that gives up the least comes first. */
   readonly alternatives: readonly Step<About, Alternative>[];
   /** Steps for other causes, which can wait. */
   readonly later: readonly Step<About>[];
@@ -110,7 +112,7 @@ function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   NoOperator: ({ webhook, retry }) => {
     const look: Advice = {
-      text: "Find out why the operator's pods do not run. If it has none, install it again",
+      text: "Find out why the operator's pods do not run. If there are none, install the operator again",
       action: { kind: 'ListOperators' },
     };
     if (webhook === undefined) return [look];
@@ -121,7 +123,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: "Uninstall the operator's webhook, which also removes its disruption budgets",
       action: { kind: 'DeleteWebhook', name: webhook },
       sequel: {
-        text: 'After that alternative, have the missing pods created at once',
+        text: 'If you have uninstalled the webhook, make Kubernetes create the missing pods at once',
         action: { kind: 'RetryWorkloads', ...retry },
       },
     };
@@ -154,7 +156,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ReplacedSafekeeperStarts: ({ id }) => [
     { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` },
   ],
-  PlannedRestart: () => [{ text: 'Stop no other one until it is back' }],
+  PlannedRestart: () => [{ text: 'Stop no other safekeeper until this one is back' }],
   PodsStart: () => [],
   RescueUnderWay: () => [],
   DisksLost: ({ isRescuable }, all) => {
@@ -180,7 +182,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
           },
         ],
   RescueBlocked: quote,
-  RescuesBlocked: () => [{ text: 'Some are blocked, and', action: { kind: 'Status' }, rest: ' says by what' }],
+  RescuesBlocked: () => [{ text: 'Some rescues are blocked, and', action: { kind: 'Status' }, rest: ' says by what' }],
   RestoreWaits: ({ ids, pod }) => [
     {
       text: `The log of restore says what ${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for`,
@@ -201,7 +203,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   StormBrake: () => [RELEASE_BRAKE],
   PageserverStuck: () => [NOTICE_STEPS.PageserverStuck],
-  OnlySealsLeft: () => [{ text: 'The condition LeftoverSeals says how to lift them' }],
+  OnlySealsLeft: () => [{ text: 'The condition LeftoverSeals says how to remove the seals' }],
   ClusterStalled: ({ text }) => [{ text, action: { kind: 'DescribeCluster' } }],
   ApprovalNeeded: ({ who, selector }) => [
     {
@@ -209,7 +211,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: selector === undefined ? { kind: 'Approve' } : { kind: 'ApproveAll', selector },
     },
   ],
-  // One command may help several groups of timelines.
+  // Several groups of timelines may need the same command. Show it only once.
   TimelineBlocked: (cause, all) => {
     const first = all.find((each) => each.kind === 'TimelineBlocked' && each.command === cause.command);
     return cause.command === undefined || first === cause ? quote(cause) : [];
@@ -235,7 +237,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   ComputesNeedList: ({ count }) => [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. Each needs it once its timeline is copied, and is counted here until it has connected`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected with it`,
     },
   ],
   Notice: quote,
@@ -248,7 +250,10 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
 
 export const CAUSE_KINDS = Object.keys(ROWS) as CauseKind[];
 
-/** The answer does not depend on the order of causes of different kinds. */
+/**
+ * Turns the causes into steps, in the order of `ROWS`. The order in which different kinds of causes are passed does not
+ * matter.
+ */
 export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<About> {
   const ways = CAUSE_KINDS.flatMap((kind) =>
     causes
@@ -259,14 +264,16 @@ export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<Abo
   const [first, ...later] = ways.filter((way) => !isAlternative(way));
   return {
     caution: has(causes, 'DisksLost', 'RescueUnderWay') ? KEEP_COPIES : undefined,
-    // An alternative never stands alone.
+    // An alternative is never shown without a recommended step, so fall back to "bring the disk back".
     recommended: first ?? (alternatives.length === 0 ? undefined : BRING_DISK_BACK),
     alternatives,
     later,
   };
 }
 
-/** The steps in the order in which people read them, each marked as what it is. */
+/**
+ * The steps in the order in which people read them, each marked as recommended, as an alternative, or as a later step.
+ */
 export function listSteps<About>({ caution, recommended, alternatives, later }: NextSteps<About>): Step<About>[] {
   const cautions = caution === undefined ? [] : [caution];
   if (recommended === undefined) return cautions;

@@ -7,9 +7,9 @@ import type { Alternative } from './way.ts';
 // What a person should do about a rescue that waits for too long.
 
 export interface LateRescue {
-  /** A sentence about what it waits for, without the full stop. */
+  /** A sentence about what the rescue waits for, without the full stop. */
   readonly doing: string;
-  /** Whether it waits for a safekeeper that the cluster no longer has. */
+  /** Whether the rescue waits for a safekeeper that the cluster no longer has. */
   readonly lacksMember: boolean;
   /** Why the operator does not restart the pod that the rescue waits for. */
   readonly obstacle: Refusal | undefined;
@@ -50,7 +50,7 @@ export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, 
 export function giveUpRescue(resort: LastResort): Alternative {
   const lost = resort.kind === 'Branch' ? `after ${formatLsn(resort.lsn)}` : 'that the pageserver lacks';
   const terms = {
-    onlyIf: 'that has not helped, and the rescue makes no progress',
+    onlyIf: 'that step has not helped, and the rescue makes no progress',
     price: `commits ${lost} are left out, and computes need another timeline id`,
   };
   if (resort.kind === 'Branch')
@@ -69,7 +69,10 @@ export function giveUpRescue(resort: LastResort): Alternative {
   };
 }
 
-/** A storage controller knows the pageservers' addresses. */
+/**
+ * The command that sets `spec.pageservers`. With a storage controller it needs no address, because the controller knows
+ * them.
+ */
 export function namePageserver(hasController: boolean): Action {
   return { kind: 'SetCluster', spec: { pageservers: hasController ? {} : { urls: [UNKNOWN_PAGESERVER] } } };
 }

@@ -32,8 +32,8 @@ export function offerRescue(
   action: Action = { kind: 'Rescue' },
 ): Advice & { readonly action: Action } {
   return isRescuable
-    ? { text: 'Go on from what is left, after reading and confirming the plan', action }
-    : { text: 'See what a rescue needs to go on from what is left', action: { kind: 'ShowRescue' } };
+    ? { text: 'Rescue the timeline from the WAL that is left, after reading and confirming the plan', action }
+    : { text: 'See what a rescue needs to go on from the WAL that is left', action: { kind: 'ShowRescue' } };
 }
 
 export function rescueInstead(isRescuable: boolean, action?: Action): Alternative {

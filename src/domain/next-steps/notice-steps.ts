@@ -4,23 +4,25 @@ import type { Reason } from '../conditions/reasons.ts';
 // What a person should do about a problem that has a condition of its own in the cluster's status.
 
 export const NOTICE_STEPS = {
-  AnotherOperator: { text: 'Stop one of the two, or limit it to other namespaces' },
+  AnotherOperator: { text: 'Stop one of the two operators, or limit it to other namespaces' },
   DefinitionsOutdated: { text: 'Apply the CRDs of this version' },
   LeftoverReplicas: { text: 'To free their space, see docs/runbooks/troubleshooting.md#leftoverreplicas' },
   ObjectsRefused: { text: 'Change the quota, policy or permission that refuses them' },
-  PageserverSilent: { text: 'Check that it runs, and the addresses and the token in spec.pageservers' },
+  PageserverSilent: {
+    text: 'Check that the pageserver runs, and check the addresses and the token in spec.pageservers',
+  },
   PageserverStuck: { text: "Read the pageserver's log, and do not restart it" },
   RecordsIncomplete: { text: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps' },
   StorageControllerSilent: {
-    text: 'Check that it runs, and that the operator reaches it at spec.storageController.url',
+    text: 'Check that the storage controller runs, and that the operator reaches it at spec.storageController.url',
   },
   TermAheadOfClock: { text: 'Check the clocks of the nodes' },
 } satisfies Partial<Record<Reason, Advice>>;
 
-/** `lifts` has a command for each pod in which one can be given. */
+/** The advice to remove leftover seals. `lifts` has one command for each pod for which the command is known. */
 export function liftLeftoverSeals(lifts: readonly Action[]): Advice[] {
   const lift = 'If their commits are no longer wanted, lift the seals';
   return lifts.length === 0
-    ? [{ text: `${lift}: remove their directories`, note: 'This then stays until the pods restart.' }]
-    : lifts.map((action, index) => ({ text: index === 0 ? lift : 'In the next pod', action }));
+    ? [{ text: `${lift}: remove their directories`, note: 'This condition then stays until the pods restart.' }]
+    : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Do the same in the next pod', action }));
 }

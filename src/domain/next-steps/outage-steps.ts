@@ -2,7 +2,10 @@ import { nameAll } from '../../base/text.ts';
 import type { Advice } from '../advice.ts';
 import type { Way } from './way.ts';
 
-/** Nobody is offered to give up a volume before its node has had this time. Kubernetes waits as long before it evicts pods. */
+/**
+ * How long a node may take to reboot. Giving up its volume is not offered earlier. Kubernetes waits as long before it
+ * evicts pods.
+ */
 export const REBOOT_MS = 5 * 60_000;
 
 /** Safekeepers that cannot run on their volumes, all for the same cause. */
@@ -53,7 +56,7 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
 
 /**
  * The step that keeps the volume, and then the alternative, if there is one. Nodes that are off share one step, because
- * none of them can wait for the others. The first of them in `all` carries it.
+ * none of them can wait for the others. That step is returned only for the first such outage in `all`.
  */
 export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];
@@ -80,7 +83,8 @@ function bringBack(group: readonly NodeOutage[]): Advice {
 function otherHarmlessStep(outage: NodeOutage): Advice {
   const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
   const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
-  // Switching several off could end the quorum, so that is not advised. The status has each sign of life.
+  // Do not advise switching several nodes off, because that could stop a majority of the safekeepers. The status has
+  // each sign of life.
   if (signOfLife !== undefined)
     return {
       text:

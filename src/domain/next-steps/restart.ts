@@ -6,7 +6,7 @@ export interface Refusal {
   readonly reason: string;
   /** Completes a sentence after "because". */
   readonly message: string;
-  /** It ends by itself. */
+  /** Whether the objection ends by itself. */
   readonly isPassing: boolean;
   readonly advice?: Advice | undefined;
 }
@@ -14,20 +14,23 @@ export interface Refusal {
 /** What is known about restarting a safekeeper that runs in a pod. */
 export interface PodRestart {
   readonly id: SafekeeperId;
-  /** Undefined until the operator has read it. */
+  /** The pod's name. Undefined until the operator has read the pod. */
   readonly pod: string | undefined;
-  /** Why a person may not restart it. */
+  /** Why a person may not restart the pod. */
   readonly refusals: readonly Refusal[];
-  /** False if a plain restart helps. */
+  /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
   /** Set if its restart waits for another timeline in trouble, and no other pod may be restarted either. */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * Set if the pod has long had to stay because its data would go with it, and its container may stop for a moment.
-   * `WithoutComputes`: only once no timeline that lacks a replica has a compute.
+   * Set if deleting the pod has long been refused because that would delete its data, but stopping only its container
+   * for a moment is allowed. `WithoutComputes`: only once no timeline that lacks a replica has a compute.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
-  /** The command that removes the timeline's seal in the running pod. Set if that pod has long had to stay, as above. */
+  /**
+   * The command that removes the timeline's seal in the running pod. Set if deleting that pod has long been refused
+   * because that would delete its data.
+   */
   readonly liftsSeal?: Action | undefined;
 }
 
@@ -47,7 +50,10 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
 }
 
-/** Stops no safekeeper. The operator then copies the replica as it does any lost one. */
+/**
+ * The advice to remove a seal in the running pod, which stops no safekeeper. The operator then copies the replica as it
+ * does any lost one.
+ */
 export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
   return {
     text:
@@ -61,7 +67,7 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
 export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {
   const first =
     mayStopInPlace === 'WithoutComputes'
-      ? 'Their hollow replicas must not vote while it is stopped. So stop the computes of all timelines that lack a replica, until those have all replicas again.'
+      ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those have all replicas again.'
       : `So stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause during the next step.`;
   return {
     text:
@@ -70,7 +76,7 @@ export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {
   };
 }
 
-/** For a pod without a persistent volume. */
+/** The advice to do `work` without deleting the pod, for a pod without a persistent volume. */
 export function inPlace(work: string): string {
   return `keep the pod and ${work}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
 }

@@ -10,7 +10,7 @@ import { type Alternative, marked } from './way.ts';
 
 // The table that says what a person should do about one timeline.
 
-/** What the rule that has found the trouble knows of it. */
+/** The details of a timeline's problem, from the rule that found it. */
 export type PlanCause = LostQuorum | HandCause;
 
 /** Why a bad replica has not been replaced yet. */
@@ -43,7 +43,7 @@ export interface TimelineTrouble {
   readonly remedy?: Remedy | undefined;
   readonly cause?: PlanCause | undefined;
   readonly repair?: RepairCause | undefined;
-  /** Of the safekeeper in `repair`. Undefined if safekeepers do not run in pods. */
+  /** What is known about restarting the safekeeper in `repair`. Undefined if safekeepers do not run in pods. */
   readonly restart?: PodRestart | undefined;
   readonly hasObject: boolean;
   /** Whether `rescue` would begin its plan as it is. */
@@ -51,7 +51,10 @@ export interface TimelineTrouble {
   /** Set while fencing is `Never`. */
   readonly forbidsFence?: boolean;
   readonly owners?: Readonly<Record<'mode' | 'fencing', SettingOwner>>;
-  /** The storm brake ends by itself when these safekeepers return. */
+  /**
+   * Whether the storm brake is on because too many safekeepers are unreachable. It then ends by itself when they
+   * return.
+   */
   readonly areTooManyAway?: boolean;
   /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
@@ -67,7 +70,7 @@ type Row = (trouble: TimelineTrouble) => Advice | 'Nothing' | false | undefined;
 export const RELEASE_BRAKE = {
   text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
   action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },
-  note: 'Set it back afterwards.',
+  note: 'Set maxLost back afterwards.',
 } satisfies Advice;
 
 /** The first row that answers decides. */
@@ -78,7 +81,7 @@ const ROWS = {
     allowFence(trouble),
   EnableRecovery: ({ reason, owners }) =>
     reason === 'RecoveryDisabled' && {
-      text: 'Restore it by hand, or change the mode',
+      text: 'Restore the replica by hand, or change spec.recovery.mode',
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
@@ -104,7 +107,7 @@ const ROWS = {
   RestartEarlier: ({ repair, restart, cause }) =>
     repair?.kind === 'RestartPaused' &&
     restart?.refusals.length === 0 &&
-    restartPod(restart, byHand(cause), 'You can do it earlier'),
+    restartPod(restart, byHand(cause), 'You can restart the pod earlier'),
   LeaveToOperator: ({ repair }) => (repair?.kind === 'RestartPaused' || repair?.kind === 'RestartDue') && 'Nothing',
   RestartPod: ({ restart, cause }) => restart !== undefined && restartPod(restart, byHand(cause)),
   Rescue: ({ cause, hasObject, isRescuable }) =>
@@ -195,11 +198,14 @@ function readLog({ restart, cause }: TimelineTrouble, text: string, container?: 
 function undoReplacements(gone: readonly SafekeeperId[]): Advice {
   return {
     text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
-    note: 'Where a disk is gone for good, an empty one will do. Commits that only it had are lost, and a rescue follows.',
+    note: 'Where a disk is gone for good, an empty one will do. Commits that only the lost disk had are lost, and a rescue follows.',
   };
 }
 
-/** This is no number, so the patch is invalid until somebody has read it and filled it in. */
+/**
+ * The placeholder for an unknown id. It is not a number, so the patch is invalid until somebody has read it and filled
+ * it in.
+ */
 const PLACEHOLDER = 'ID';
 
 /**
@@ -210,5 +216,5 @@ function nameMembers(witnesses: readonly SafekeeperId[]): Advice {
   const members: Array<number | string> = witnesses.map(Number);
   while (members.length < USUAL_MEMBER_COUNT || members.length % 2 === 0) members.push(PLACEHOLDER);
   const explained = members.includes(PLACEHOLDER) ? `, with an id in place of each "${PLACEHOLDER}"` : '';
-  return { text: `A patch sets the members${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
+  return { text: `Set the members with this patch${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
 }

@@ -53,5 +53,9 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
   if (nowMs - (memory.electionSinceMs ?? nowMs) >= policy.unknownTimeoutMs) return undefined;
-  return wait('WaitingForCompute', nowMs + ELECTION_RECHECK_MS, 'Waiting until the compute has been elected.');
+  return wait(
+    'WaitingForCompute',
+    nowMs + ELECTION_RECHECK_MS,
+    "Waiting until the compute's walproposer has finished its election.",
+  );
 }

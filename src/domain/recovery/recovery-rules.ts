@@ -69,7 +69,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     'GracePeriod',
     input.nowMs + remainingMs,
     lost.isAwaited === true
-      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives earlier.`
+      ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. It is copied when the grace period ends, unless it arrives earlier.`
       : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
   );
 }

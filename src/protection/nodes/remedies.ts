@@ -101,7 +101,7 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
   const doubt = doubtAboutSuccessor(view);
-  if (doubt !== undefined) return `the new pod would not be refilled (${doubt.reason})`;
+  if (doubt !== undefined) return `the new pod's empty disk would not be refilled (${doubt.reason})`;
   const successorProblem = whyCommandDoubts(view, surroundings?.next ?? pod);
   if (disk === undefined || surroundings === undefined) return successorProblem;
   const asked = { view, id, outage, successorProblem, decided: undefined, acceptsLoss: true, nowMs: view.nowMs };

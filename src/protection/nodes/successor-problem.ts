@@ -21,7 +21,7 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;
   const reason = doubtAboutSuccessor(evidence)?.reason ?? status.protection?.withheld?.reason;
-  if (reason !== undefined) return `the new pod would not be refilled (${reason})`;
+  if (reason !== undefined) return `the new pod's empty disk would not be refilled (${reason})`;
   const [pod] = podsOf(evidence, id);
   const isProven = (pod === undefined ? rehearsals : [rehearsalOf(evidence, pod) ?? []].flat()).some(
     ({ restore, admission }) =>

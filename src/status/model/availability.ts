@@ -47,7 +47,7 @@ function hasMajorityLeft({ severity, example }: ClusterFacts['groups'][number]):
 export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   const { maintenance, safekeepers = [], timelines } = cluster.status ?? {};
   if (maintenance?.allowed === false) {
-    if (isUnavailable(cluster)) return answer('yellow', 'No', 'Timelines have no majority even now.');
+    if (isUnavailable(cluster)) return answer('yellow', 'No', 'Some timelines already have no majority.');
     if (maintenance.message !== undefined)
       return answer('yellow', 'No', `Stop no safekeeper now: ${maintenance.message}.`);
     if (maintenance.holding === 0) return answer('yellow', 'No', 'No safekeeper responds, so nothing is known.');

@@ -102,7 +102,8 @@ function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPar
       ? `${from}, plus any later WAL from ${remote} or a running compute`
       : `from safekeeper ${survivor}, which is copied to the others`,
     survivor === undefined && "remote WAL is used only if it is proven to continue the pageserver's",
-    waitsFor !== undefined && 'only if its ancestor gets the branch point back; otherwise it is retired',
+    waitsFor !== undefined &&
+      'only if the ancestor timeline gets its WAL up to the branch point back; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
       'if there is no later WAL, the rescue writes an empty WAL record, which Postgres needs to start; an old compute that reconnects after that cannot continue',
   ];

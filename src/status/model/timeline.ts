@@ -35,7 +35,7 @@ export function messagesOf(timeline: SafekeeperTimeline, { isDetailed, nowMs }: 
     paused?.status === 'True' && (showsAll || isPausedItself(timeline, nowMs)) ? paused.message : '',
     showsAll && needsNewList(timeline) ? `Its compute needs ${newListOf(timeline)}` : '',
     showsAll && replacement?.problem !== undefined
-      ? `The storage controller does not change its safekeepers: ${replacement.problem}`
+      ? `The storage controller has not changed this timeline's safekeepers: ${replacement.problem}`
       : '',
   ].filter((text) => text !== '');
 }

@@ -63,7 +63,7 @@ function parseTarget(text: string): Target {
   if (name === undefined) return { kind: 'either', name: text };
   const kind = kindOf(type);
   if (kind === undefined) {
-    throw badUsage(`"${type}" is no type that is known here: write skt/NAME for a timeline, skc/NAME for a cluster`);
+    throw badUsage(`"${type}" is not a known type: write skt/NAME for a timeline, skc/NAME for a cluster`);
   }
   if (name === '' || more.length > 0) throw badUsage(`"${text}" is not of the form TYPE/NAME`);
   return { kind, name };

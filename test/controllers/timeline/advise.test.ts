@@ -34,5 +34,7 @@ test('the command for unknown members never leaves out a member that lost its re
 test('an advised request names the timeline, also behind a long message', () => {
   const cause = { kind: 'DeletedAtController' } as const;
   const { message } = tell(blocked('TimelineDeleted', 'x'.repeat(5_000), undefined, cause), ADDRESS).outcome;
-  expect(message.slice(0, 2_048)).toContain('send them this: `DELETE /v1/tenant/a1/timeline/b2?only_local=true`.');
+  expect(message.slice(0, 2_048)).toContain(
+    'delete it there with this request: `DELETE /v1/tenant/a1/timeline/b2?only_local=true`.',
+  );
 });

@@ -173,7 +173,7 @@ describe('a change that hangs while every member is there', () => {
   test('has lost nothing where the timeline never arrived', () => {
     const { plan, replicas } = planOf({ ...answers, 4: LOST }, { sinceMs: NOW_MS - 1_000 });
     expect(plan).toMatchObject({
-      message: expect.stringMatching(/^Safekeeper 4 does not have the timeline yet/) as string,
+      message: expect.stringMatching(/^The timeline is moving to safekeeper 4, which does not have it yet/) as string,
     });
     expect(replicas.find((replica) => replica.id === id(4))?.message).toMatch(/has not arrived yet/);
   });

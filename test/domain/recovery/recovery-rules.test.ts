@@ -79,7 +79,9 @@ test('a new member whose replica has not arrived has lost nothing', () => {
     });
     return 'message' in found ? found.message : undefined;
   };
-  expect(message({ 1: here, 2: here, 3: here, 4: LOST })).toContain('Safekeeper 4 does not have the timeline yet');
+  expect(message({ 1: here, 2: here, 3: here, 4: LOST })).toContain(
+    'moving to safekeeper 4, which does not have it yet',
+  );
   expect(message({ 1: here, 2: here, 3: LOST, 4: here })).toContain('Safekeeper 3 lost its replica');
 });
 

@@ -103,7 +103,7 @@ test('computes that need their new list have a row, and the value is behind it',
   const scene = { ...healthy(2), timelines };
   expect(rowsOf(page(scene))[0]).toContain('moved Redundant, compute needs its new list');
   for (const text of [list(scene, {}), details(scene)]) expect(text.match(/sk-4:5454/g)).toHaveLength(1);
-  expect(details(scene)).toContain('does not change its safekeepers: it is busy');
+  expect(details(scene)).toContain('has not changed this timeline&#39;s safekeepers: it is busy');
 });
 
 test('no text of a resource becomes markup', () => {

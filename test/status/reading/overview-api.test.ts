@@ -109,7 +109,7 @@ describe('status reads', () => {
   });
 
   test.each([
-    [['a/b/c'], {}, 'is no type that is known here'],
+    [['a/b/c'], {}, 'is not a known type'],
     [['skt/'], {}, 'is not of the form TYPE/NAME'],
     [['skt,skc', 'x'], {}, 'names need one type'],
     [['skt', 'skt/x'], {}, 'write skt x'],

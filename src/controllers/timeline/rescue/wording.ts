@@ -250,7 +250,7 @@ function describeWait(
     Probe: `waits until safekeeper ${id} can read remote storage`,
     Replay: `${taken} the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
     Ingest: `${taken} the WAL of the safekeepers`,
-    Ancestor: `waits until its ancestor ${ancestry?.ancestor} has the branch point again`,
+    Ancestor: `waits until the ancestor timeline ${ancestry?.ancestor} has its WAL up to the branch point again`,
   };
   return waits[on];
 }
