@@ -36,13 +36,18 @@ export async function repairAll(session: Session, flags: RepairAllOptions): Prom
   if (flags.dryRun === true) return;
   if (flags.yes !== true) await confirm(console, 'the name of the cluster', first.view.name);
   // A person may take long to respond, and somebody else may be restarting a pod.
-  const pods = await poll(session, TURN_TIMEOUT_MS, 'no pod was deleted, because the pods keep changing', async () => {
-    const { view, pods: now } = await check(session, flags);
-    if (uidsOf(now) !== uidsOf(first.pods)) throw refused('the pods have changed meanwhile, nothing was deleted');
-    // The permission to delete the pods is enough.
-    const taken = await unlessForbidden(takeTurnFor(client, view.pods, now, clock.wallTimeMs(), signal));
-    return taken?.length === 0 ? undefined : now;
-  });
+  const pods = await poll(
+    session,
+    TURN_TIMEOUT_MS,
+    'no pod was deleted, because the pods kept changing while they were checked',
+    async () => {
+      const { view, pods: now } = await check(session, flags);
+      if (uidsOf(now) !== uidsOf(first.pods)) throw refused('the pods have changed meanwhile, nothing was deleted');
+      // The permission to delete the pods is enough.
+      const taken = await unlessForbidden(takeTurnFor(client, view.pods, now, clock.wallTimeMs(), signal));
+      return taken?.length === 0 ? undefined : now;
+    },
+  );
   await deleteAll(session, pods);
   console.print(`Follow the repair with ${commandOf({ kind: 'Watch' }, session)}`);
 }

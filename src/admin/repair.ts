@@ -51,13 +51,18 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
   if (flags.timeline !== undefined) await requestRepair(session, id, first.pod, flags);
   // A person may take long to respond, and somebody else may be restarting another pod.
-  await poll(session, REQUEST_TIMEOUT_MS, `pod ${name} stays, because the pods keep changing`, async () => {
-    const { pod, pods } = await check(session, id, flags);
-    if (pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
-    // The permission to delete the pod is enough for a repair.
-    const isTaken = await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal).then(Boolean));
-    return isTaken === false ? undefined : pod;
-  });
+  await poll(
+    session,
+    REQUEST_TIMEOUT_MS,
+    `pod ${name} was not deleted, because the pods kept changing while they were checked`,
+    async () => {
+      const { pod, pods } = await check(session, id, flags);
+      if (pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
+      // The permission to delete the pod is enough for a repair.
+      const isTaken = await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal).then(Boolean));
+      return isTaken === false ? undefined : pod;
+    },
+  );
   await client.delete(PODS, first.pod.metadata, { preconditions: { uid } }, signal);
   return name;
 }
@@ -72,11 +77,16 @@ async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags
   const names = flags.timeline?.map(formatTenantTimelineId) ?? [];
   const annotations = { [podMarks.repair]: names.join() };
   await session.client.mergePatch(PODS, pod.metadata, { metadata: { uid, annotations } }, session.signal);
-  await poll(session, REQUEST_TIMEOUT_MS, `pod ${name} stays, because no operator has stored the request`, async () => {
-    const { status } = await findCluster(session, flags.cluster);
-    const stored = status?.protection?.identities.find((each) => each.id === Number(id))?.badReplicas ?? [];
-    return names.every((each) => stored.includes(each)) || undefined;
-  });
+  await poll(
+    session,
+    REQUEST_TIMEOUT_MS,
+    `pod ${name} was not deleted, because no operator has stored the request`,
+    async () => {
+      const { status } = await findCluster(session, flags.cluster);
+      const stored = status?.protection?.identities.find((each) => each.id === Number(id))?.badReplicas ?? [];
+      return names.every((each) => stored.includes(each)) || undefined;
+    },
+  );
 }
 
 /** Throws a Failure `Refused` unless the pod may go. */

@@ -59,7 +59,7 @@ function explainOfDirectory(finding: DirectoryFinding): string {
     case 'SafekeeperIdInvalid':
       return 'safekeeper.id does not hold a number: no safekeeper starts on this directory. Write its id, decimal digits without a line feed.';
     case 'LeftoverTemp':
-      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. No safekeeper uses or removes it. restore removes it before the safekeeper starts, or you can while no safekeeper runs.`;
+      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. Safekeepers never remove such leftovers. restore does before the safekeeper starts, or remove it yourself while no safekeeper runs.`;
     case 'Quarantined':
       return `${finding.path} was moved away. Only its term is still read, when its timeline is restored; remove it once all replicas of that timeline are healthy.`;
     case 'ForeignEntry':

@@ -25,7 +25,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
   ProveRestore: 'to test whether its restore container reaches its peers',
-  RemoveRestore: 'so that it starts without the restore container, which has kept it from starting',
+  RemoveRestore: 'to remove the restore container, because the pod could not start with it',
   [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
 };
 

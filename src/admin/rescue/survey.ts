@@ -231,7 +231,7 @@ function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster
   const hasLostQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (isWhole && spec.inventory?.timelines === 'None' && hasLostQuorum)
     notes.push({
-      problem: `A rescue needs the timeline's object, and cluster ${metadata.name} makes none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
+      problem: `A rescue needs a SafekeeperTimeline object, and cluster ${metadata.name} is set up to create none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
       command: commandOf(MAKE_OBJECTS, { ...session, cluster: metadata.name }),
     });
   return notes;

@@ -174,7 +174,10 @@ function byHand(cause: PlanCause | undefined): Advice | undefined {
 function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice {
   const [lead, { text, action }] =
     kind === 'TwoHistories'
-      ? ['Keep pageservers running. A rescue keeps the history that the pageserver has', offerRescue(isRescuable)]
+      ? [
+          'Keep pageservers running. Of the two histories of WAL, a rescue keeps the one that the pageserver has',
+          offerRescue(isRescuable),
+        ]
       : [`Keep computes and pageservers running. ${BRING_DISK_BACK.text}`, marked(rescueInstead(isRescuable))];
   return { text: `${lead}. ${text}`, action, note };
 }

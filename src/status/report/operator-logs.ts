@@ -39,7 +39,8 @@ export async function readOperatorLogs(
   const places = namespaces.length > 0 ? namespaces : [undefined];
   const found = await Promise.all(places.map((namespace) => podsOf(client, namespace, isOperator, signal)));
   const pods = found.flat().sort((a, b) => Number(isLeader(b)) - Number(isLeader(a)));
-  if (pods.length === 0) return [{ title: 'log', about: 'nothing: there is no pod of an operator', text: '' }];
+  if (pods.length === 0)
+    return [{ title: 'log', about: 'not available, because no pod of the operator was found', text: '' }];
   const sources = pods.slice(0, limits.reportPodsMax).flatMap(sourcesOf);
   return await Promise.all(sources.map((source) => readLog(client, source, isLeader(source.pod), signal)));
 }
@@ -102,6 +103,6 @@ async function readLog(
     const text = await client.text(path, query, signal);
     return { title: 'log', about: `the last lines of pod ${what}${isPrevious ? `, ${end}` : ''}`, text };
   } catch (error) {
-    return { title: 'log', about: `nothing of pod ${what}: ${describeError(error)}`, text: '' };
+    return { title: 'log', about: `not available for pod ${what}: ${describeError(error)}`, text: '' };
   }
 }

@@ -47,7 +47,7 @@ test('a report has statuses, events and versions, and says what it could not rea
   expect(text).toContain('==== timelines: 1 waiting for you');
   expect(text).toMatch(/proposal:\n\s+.*/);
   expect(text).toContain(`Warning  ReplicaLost  SafekeeperTimeline/${namespace}/shop  It is gone.`);
-  expect(text).toContain('==== log: nothing: there is no pod of an operator');
+  expect(text).toContain('==== log: not available, because no pod of the operator was found');
 });
 
 test("a report has the logs of all pods of the operator, the leader's first, and of what ended before", async () => {
