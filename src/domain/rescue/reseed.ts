@@ -1,43 +1,22 @@
-import type { SafekeeperId } from '../ids.ts';
-import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
-import { answersOf, type ReplicaStatus } from '../observation.ts';
-import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { hasWal, relate, soundEnd } from '../history/history.ts';
-import type { PageserverPosition } from './pageserver.ts';
-import { reachesPageserver } from '../replicas/pageserver-position.ts';
-import { differsFromPageserver, hasFed } from '../history/ingested.ts';
+import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { answersOf } from '../observation.ts';
+import { soundEnd } from '../history/history.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
-import { REFILL_STALL_MS } from './foreign-compute.ts';
 import type { RescueInput } from './rescue-plan.ts';
-import { hasWaited, isSilent, type Present, presentOf } from './present.ts';
-import { hasReplayed, mayHaveSeeds, msInPhase, type PageserverRescueIn } from './rescue.ts';
-import { hasGoneOn, isBeyond, isRelay, isRelayFrom, isSeed, type Seed } from './seed.ts';
+import { hasWaited, isSilent, type Present } from './present.ts';
+import { hasReplayed, msInPhase, type PageserverRescueIn } from './rescue.ts';
+import { isBeyond, isRelay, isRelayFrom, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
-import { COMPUTE_RECONNECT_MS, learnWriter, nameWriter } from './take-over.ts';
+import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
+import type { Reseeding, Scene, Holder } from './scene.ts';
+import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, plant } from './planting.ts';
+import { followCompute, followNewWal, awaitRefill } from './new-wal.ts';
 
 // The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
 // seeds.
 
-type Reseeding = PageserverRescueIn<'Uploading' | 'Feeding' | 'Probing' | 'Replaying' | 'Finalizing' | 'Seeding'>;
 type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
-
-/** The input of each phase in this file, once the pageserver and all members have responded. */
-interface Scene<Current extends Reseeding = Reseeding> {
-  readonly input: RescueInput;
-  readonly rescue: Current;
-  readonly position: PageserverPosition;
-  readonly present: readonly Present[];
-  readonly replicas: readonly Holder[];
-  /** The replica that this phase creates. */
-  readonly seed: Seed;
-}
-
-interface Holder {
-  readonly id: SafekeeperId;
-  readonly status: ReplicaStatus;
-}
 
 /**
  * Within this time, a pageserver with the default `compaction_period` has flushed everything that it will ever flush.
@@ -152,21 +131,6 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 });
 
 /**
- * The members that still lack a seed, if they may get it in any order. They may if none has a replica, nor a seal whose
- * replica in quarantine may have later WAL.
- */
-function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
-  const { input, rescue, present } = scene;
-  const lacking = present.filter((member) => plant(scene, member) !== undefined);
-  const hasNothing = (member: Present) =>
-    plant(scene, member)?.kind === 'Restart' &&
-    member.status === undefined &&
-    (input.quarantined?.get(member.id) ?? INVALID_LSN) <= rescue.lsn &&
-    input.uninspected?.includes(member.id) !== true;
-  return lacking.length > 1 && lacking.every(hasNothing) ? { seedsOn: lacking.map(({ id }) => id) } : {};
-}
-
-/**
  * Wraps the step of each phase in this file. The step is taken only if the pageserver and all members have responded,
  * and no better WAL has turned up.
  */
@@ -190,21 +154,6 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
 }
 
 /**
- * The order in which members get seeds. A waiting compute is elected by any majority, so members with an old replica
- * come first: it could form a majority with the first seed. Next is the sealed member whose replica in quarantine
- * reaches furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an
- * unreported replica in quarantine.
- */
-function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
-  const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
-  const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
-  const mayHide = ({ id, status }: Present) => (status === undefined ? (input.uninspected ?? []).indexOf(id) : -1);
-  return presentOf(input, rescue).sort(
-    (a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)) || mayHide(b) - mayHide(a),
-  );
-}
-
-/**
  * Wraps each phase that creates seeds, and chooses the member that gets the first. One replica is no majority, so no
  * compute starts while only `first` has a seed.
  */
@@ -223,95 +172,6 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
   });
 }
 
-/**
- * Goes on to `Resuming` if a compute was elected on the seeds. Excluded members get their seeds first, because only the rescue
- * can undo its exclusions.
- */
-function followCompute(scene: Scene): RescueStep | undefined {
-  const { input, rescue, present, replicas } = scene;
-  if (
-    !mayHaveSeeds(rescue) ||
-    !replicas.some(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status))
-  )
-    return undefined;
-  const excluded = present.find(({ isExcluded }) => isExcluded);
-  return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
-}
-
-/**
- * Whether the replica is from before the loss, rather than a seed that a compute has written to. If the pageserver has
- * uploaded nothing, both kinds begin at the same position, and only their terms and the baseline tell them apart.
- */
-function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
-  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
-  return hasWal(status) && status.lastLogTerm <= rescue.term && relate(baseline, status).kind !== 'Other';
-}
-
-/**
- * Handles a replica that has more WAL than the plan knew of. If it is an outdated replica that `restore` has put back
- * from quarantine, it becomes the source, which loses nothing more. If a complete disk has come back, or a compute has
- * refilled a replica, the rescue is abandoned for a better plan.
- */
-function followNewWal(scene: Scene): RescueStep | undefined {
-  const { input, rescue, position, replicas } = scene;
-  const { remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
-  const isReplayed = hasReplayed(rescue);
-  const fedLsn = maxLsn(position.highestLsn, keepLsn);
-  const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // The pageserver's progress is no evidence for a foreign compute's log if that WAL came from the rescue's own source.
-  const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
-  const isBetter = ({ status }: Holder) =>
-    isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
-    (status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested));
-  const canFeed = ({ id, status }: Holder) =>
-    input.managed.includes(id) &&
-    isFromBeforeLoss(scene, status) &&
-    status.lastLogTerm !== foreignTerm &&
-    status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
-    reachesPageserver(status, position);
-  // If a replica is ahead of the pageserver, the pageserver reads its WAL first. A relay must not replace that replica,
-  // and a relay on another member would form a majority with it, and could elect a compute.
-  const feedsFirst = (each: Holder) =>
-    canFeed(each) &&
-    isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
-    !input.replicas.some(({ id, state }) => id === each.id && state === 'Damaged');
-  const better = replicas.filter((each) => isBetter(each) || feedsFirst(each));
-  const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
-  if (best === undefined) return feedAfterElection(scene, fedLsn);
-  return better.every(canFeed)
-    ? enter(input, rescue, { phase: 'Feeding', isReplayed, source: best.id, keepLsn: soundEnd(input.baseline, best) })
-    : abandon(input, rescue);
-}
-
-/**
- * A replica that `restore` has put back forms a majority with the first seed, so a waiting compute can be elected before the operator
- * has read it. That compute commits nothing, and the WAL before its term is still the timeline's.
- */
-function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
-  const { baseline, managed } = input;
-  if (rescue.phase !== 'Seeding' || baseline === undefined || baseline.replacedBytes !== undefined) return undefined;
-  const [source] = replicas.flatMap(({ id, status }) => {
-    const keepLsn = soundEnd(baseline, status);
-    const elected = status.termHistory?.at(-1);
-    const isElectedAtEnd = elected?.lsn === keepLsn && elected.term > baseline.term && status.commitLsn <= keepLsn;
-    const isUsable = managed.includes(id) && reachesPageserver(status, position) && !differsFromPageserver(status);
-    return isElectedAtEnd && isUsable && keepLsn > fedLsn ? { source: id, keepLsn } : [];
-  });
-  return source === undefined
-    ? undefined
-    : enter(input, rescue, { phase: 'Feeding', isReplayed: rescue.isReplayed, ...source });
-}
-
-function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {
-  const growing = replicas.find(
-    ({ id, status }) =>
-      hasWal(status) && status.lastLogTerm !== rescue.foreignTerm && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS,
-  );
-  return growing === undefined || growing.status.compute === 'None'
-    ? undefined
-    : { kind: 'Wait', on: 'Refill', id: growing.id };
-}
-
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
   // The pageserver may already be reading from a relay that `restore` has created, before the operator has seen that
@@ -322,30 +182,6 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
     replicas.some(({ status }) => isRelayFrom(status, seed));
   const isSettled = rescue.phase === 'Replaying' || isRelayed || (position.lowestLsn === rescue.lsn && isSaved(scene));
   return isSettled ? undefined : returnToUpload(input, rescue);
-}
-
-/**
- * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A
- * majority of outdated replicas could elect one. And on a member that is neither sealed nor excluded, a compute would
- * create an empty replica. It could then win an election with that replica and the relay, or after a seed's temporary
- * generation has restarted its walproposer.
- */
-function keepComputesAway(scene: Scene): RescueStep | undefined {
-  const { input, rescue, present, replicas, seed } = scene;
-  const outdated = replicas.find(
-    ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed, input.baseline),
-  );
-  if (outdated !== undefined) return remove(scene, outdated);
-  const mayHaveRelay = rescue.phase === 'Replaying' || isProbedByRestore(rescue);
-  const mustClose = seed.membership.generation === 0 && (mayHaveRelay || present.some(({ isExcluded }) => isExcluded));
-  const open = present.find(({ answer }) => answer?.kind === 'NotFound' && !answer.isExcluded && !answer.seal);
-  if (!mustClose || open === undefined) return undefined;
-  if (input.hasLastingTombstones === true) return { kind: 'Refuse', refusal: 'SafekeeperTooOld' };
-  return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
-}
-
-function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean {
-  return phase === 'Probing' && readsPartialSegments;
 }
 
 /**
@@ -434,23 +270,4 @@ function hasReplayEnded(
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
   return leftBytes <= 0n || input.isNextRecordCut === true || hasStopped;
-}
-
-/** The next step towards a seed on this member. Undefined when it has the seed, or there is no such member. */
-function plant(scene: Scene, member: Present | undefined): RescueStep | undefined {
-  if (member === undefined) return undefined;
-  const { input, rescue, seed } = scene;
-  const { id, answer, status, isExcluded } = member;
-  if (status !== undefined && isSeed(status, seed))
-    return seed.relayUntilLsn === undefined ? nameWriter(input, rescue, id, status) : undefined;
-  if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
-  if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
-  if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
-  // Try to create the seed despite the seal. Only that attempt shows whether a person has lifted the seal.
-  return status === undefined ? { kind: 'Create', id, seed, isExcluded } : remove(scene, { id, status });
-}
-
-function remove({ input, rescue }: Scene, { id, status }: Holder): RescueStep {
-  const isAllowed = input.hasLastingTombstones !== true && (!hasWal(status) || rescue.deletes.includes(id));
-  return { kind: isAllowed ? 'Exclude' : 'MoveAway', id };
 }

@@ -1,0 +1,84 @@
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { hasWal } from '../history/history.ts';
+import type { RescueInput } from './rescue-plan.ts';
+import { type Present, presentOf } from './present.ts';
+import { isBeyond, isSeed } from './seed.ts';
+import type { RescueStep } from './steps.ts';
+import { nameWriter } from './take-over.ts';
+import type { Reseeding, Scene, Holder } from './scene.ts';
+
+// How a rescue puts seeds on the members, and keeps computes from being elected before that is done.
+
+/**
+ * The order in which members get seeds. A waiting compute is elected by any majority, so members with an old replica
+ * come first: it could form a majority with the first seed. Next is the sealed member whose replica in quarantine
+ * reaches furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an
+ * unreported replica in quarantine.
+ */
+export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
+  const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
+  const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
+  const mayHide = ({ id, status }: Present) => (status === undefined ? (input.uninspected ?? []).indexOf(id) : -1);
+  return presentOf(input, rescue).sort(
+    (a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)) || mayHide(b) - mayHide(a),
+  );
+}
+
+/**
+ * The members that still lack a seed, if they may get it in any order. They may if none has a replica, nor a seal whose
+ * replica in quarantine may have later WAL.
+ */
+export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
+  const { input, rescue, present } = scene;
+  const lacking = present.filter((member) => plant(scene, member) !== undefined);
+  const hasNothing = (member: Present) =>
+    plant(scene, member)?.kind === 'Restart' &&
+    member.status === undefined &&
+    (input.quarantined?.get(member.id) ?? INVALID_LSN) <= rescue.lsn &&
+    input.uninspected?.includes(member.id) !== true;
+  return lacking.length > 1 && lacking.every(hasNothing) ? { seedsOn: lacking.map(({ id }) => id) } : {};
+}
+
+/**
+ * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A
+ * majority of outdated replicas could elect one. And on a member that is neither sealed nor excluded, a compute would
+ * create an empty replica. It could then win an election with that replica and the relay, or after a seed's temporary
+ * generation has restarted its walproposer.
+ */
+export function keepComputesAway(scene: Scene): RescueStep | undefined {
+  const { input, rescue, present, replicas, seed } = scene;
+  const outdated = replicas.find(
+    ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed, input.baseline),
+  );
+  if (outdated !== undefined) return remove(scene, outdated);
+  const mayHaveRelay = rescue.phase === 'Replaying' || isProbedByRestore(rescue);
+  const mustClose = seed.membership.generation === 0 && (mayHaveRelay || present.some(({ isExcluded }) => isExcluded));
+  const open = present.find(({ answer }) => answer?.kind === 'NotFound' && !answer.isExcluded && !answer.seal);
+  if (!mustClose || open === undefined) return undefined;
+  if (input.hasLastingTombstones === true) return { kind: 'Refuse', refusal: 'SafekeeperTooOld' };
+  return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
+}
+
+export function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean {
+  return phase === 'Probing' && readsPartialSegments;
+}
+
+/** The next step towards a seed on this member. Undefined when it has the seed, or there is no such member. */
+export function plant(scene: Scene, member: Present | undefined): RescueStep | undefined {
+  if (member === undefined) return undefined;
+  const { input, rescue, seed } = scene;
+  const { id, answer, status, isExcluded } = member;
+  if (status !== undefined && isSeed(status, seed))
+    return seed.relayUntilLsn === undefined ? nameWriter(input, rescue, id, status) : undefined;
+  if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
+  if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
+  if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
+  // Try to create the seed despite the seal. Only that attempt shows whether a person has lifted the seal.
+  return status === undefined ? { kind: 'Create', id, seed, isExcluded } : remove(scene, { id, status });
+}
+
+function remove({ input, rescue }: Scene, { id, status }: Holder): RescueStep {
+  const isAllowed = input.hasLastingTombstones !== true && (!hasWal(status) || rescue.deletes.includes(id));
+  return { kind: isAllowed ? 'Exclude' : 'MoveAway', id };
+}
