@@ -31,9 +31,11 @@ export async function findPageserverCommit(
   if (starts.some(isAtStart)) return 'None';
   const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
   const times = await shard?.client.timesOf(shard, timeline.timelineId, position, signal, limits.fingerprintTimeoutMs);
-  if (times === undefined || times.status >= 500)
-    throw new Failure('Unreachable', 'the pageserver does not report the time of its last commit');
-  return times.lastCommitUs ?? (times.status === HAS_NO_COMMIT ? 'None' : 'Unknown');
+  if (times?.status === HAS_NO_COMMIT) return 'None';
+  // Any other error may pass, for example while the tenant is attached again. It must not cost the remote WAL.
+  if (times?.status !== 200)
+    throw new Failure('UnexpectedAnswer', 'the pageserver does not report the time of its last commit');
+  return times.lastCommitUs ?? 'Unknown';
 }
 
 /**
@@ -55,7 +57,7 @@ export async function compareRemoteWal(
       signal,
     );
     if (digest === undefined || (digest.kind === 'Unreadable' && digest.isStorageFailing === true))
-      throw new Failure('Unreachable', `safekeeper ${id} cannot read remote storage`);
+      throw new Failure('UnexpectedAnswer', `safekeeper ${id} cannot read remote storage`);
     return byteOfDigest(digest);
   };
   const commit = await findPageserverCommit(asking, position, signal);

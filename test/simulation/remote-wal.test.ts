@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { type Hour, hour, TYPICAL } from './hour.ts';
+import { PAGESERVER_URL } from './neon/pageserver.ts';
+
+// The comparison of remote WAL with the pageserver's last commit is disturbed. That must not cost the remote WAL.
+
+const ONE = { ...TYPICAL, timelines: 1 } as const;
+
+/** Only remote storage has the WAL after the pageserver's upload. Returns the end of its whole segments. */
+async function loseAllButUploads(it: Hour): Promise<number> {
+  const [timeline] = it.timelines;
+  it.pageserver.upload();
+  const { uploaded } = it.pageserver.of(timeline!);
+  expect(await it.world.within(300, () => timeline!.remoteEnd! > uploaded + 1)).toBe(true);
+  await it.stopComputes();
+  it.strike([1, 2, 3], 'Empty', () => it.pageserver.crash());
+  await it.untilPlanned();
+  return Math.floor(timeline!.remoteEnd!);
+}
+
+test.each([404, 429, 503])('the rescue waits while the pageserver responds %i about its last commit', (status) =>
+  hour(ONE, async (it) => {
+    const [timeline] = it.timelines;
+    const remoteEnd = await loseAllButUploads(it);
+    const refusing = {
+      serve: async (request, server) =>
+        request.path.endsWith('/get_timestamp_of_lsn') ? { status, text: '{}' } : server(request),
+    };
+    it.world.network.proxyOf = (origin) => (origin === PAGESERVER_URL ? refusing : undefined);
+    it.decide();
+    await it.world.pass(90);
+    expect(it.entryOf(timeline!)).toMatchObject({ phase: 'Probing', problem: expect.stringContaining('last commit') });
+    it.world.network.proxyOf = () => undefined;
+    await it.untilSafe();
+    expect(it.pageserver.of(timeline!).memory).toBe(remoteEnd);
+  }),
+);
+
+test("an operator that dies while a seed's start is lowered leaves that to the next one", () =>
+  hour(ONE, async (it) => {
+    const { world, timelines } = it;
+    const remoteEnd = await loseAllButUploads(it);
+    const isLowered = () => world.inService.some((each) => each.replica(timelines[0]!)?.patchedStart !== undefined);
+    const die = () => isLowered() && (world.operator.stop(), world.network.observers.delete(die));
+    world.network.observers.add(die);
+    it.decide();
+    await world.pass(60);
+    expect(isLowered()).toBe(true);
+    world.operator.start();
+    await it.untilSafe();
+    expect([isLowered(), it.pageserver.of(timelines[0]!).memory]).toEqual([false, remoteEnd]);
+  }));
