@@ -27,7 +27,9 @@ function baselineOfSurvivor(
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
   // The survivor may have forgotten some of its commits in a restart. The plan knows them from peers and from the baseline.
-  const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
+  // If one history has replaced another, the plan's furthest commit may be of the other one.
+  const plannedLsn = rescue.replacedBytes === 0n ? rescue.committedLsn : INVALID_LSN;
+  const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, plannedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
   const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
