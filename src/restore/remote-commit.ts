@@ -1,4 +1,5 @@
 import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
+import { type History, isAtStart } from '../domain/history/history.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
 import { findLastCommit } from '../safekeeper/wal/last-commit.ts';
@@ -20,6 +21,7 @@ export async function hasPageserverCommit(
   objects: UploadedObjects,
   { startLsn, endLsn }: { readonly startLsn: Lsn; readonly endLsn: Lsn },
   seed: Pick<Seed, 'lsn' | 'lastCommitUs'>,
+  history: History | undefined,
 ): Promise<boolean> {
   if (seed.lastCommitUs === undefined) return true;
   // The search goes backwards, and a record's header may lie in two pieces.
@@ -38,5 +40,7 @@ export async function hasPageserverCommit(
     seed.lsn,
     RECORDS_MAX,
   );
-  return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, commit === undefined ? [] : [commit]) === 'Yes';
+  // WAL that a rescue or a compute has begun at the seed's position has no commit before it.
+  if (commit === undefined) return isAtStart(seed.lsn, history?.startLsn);
+  return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, [commit]) === 'Yes';
 }

@@ -65,7 +65,8 @@ export async function findRemoteTail(
   const startLsn = ranges.find((range) => range.fromLsn <= fromLsn && fromLsn <= range.toLsn)?.fromLsn ?? fromLsn;
   const uploaded = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
   const wholeOnes = new UploadedObjects(storage, id, uploaded, signal);
-  if (toLsn > fromLsn && !(await hasPageserverCommit(wholeOnes, { startLsn, endLsn: toLsn }, seed))) toLsn = fromLsn;
+  if (toLsn > fromLsn && !(await hasPageserverCommit(wholeOnes, { startLsn, endLsn: toLsn }, seed, baseline)))
+    toLsn = fromLsn;
   const stored = { ...uploaded, toLsn };
   const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
   // Earlier than their end if one of them is damaged, or of another history.
@@ -75,7 +76,8 @@ export async function findRemoteTail(
     const limitLsn = soundEndOf(partial, logs, seed, baseline);
     const objects = new UploadedObjects(storage, id, { ...stored, toLsn: lastLsn, partial }, signal);
     if (limitLsn <= best.endLsn || (await isFromBefore(objects, lastLsn, baseline))) continue;
-    if (lastLsn === fromLsn && !(await hasPageserverCommit(objects, { startLsn, endLsn: limitLsn }, seed))) continue;
+    if (lastLsn === fromLsn && !(await hasPageserverCommit(objects, { startLsn, endLsn: limitLsn }, seed, baseline)))
+      continue;
     const { endLsn } = await verify(objects, whole.endLsn, limitLsn);
     if (endLsn > best.endLsn && startOf(endLsn) === lastLsn) best = { endLsn, objects };
   }

@@ -127,6 +127,8 @@ test("WAL is taken only if it has the pageserver's last commit, also from an ear
   expect([await taken(same), await taken(other)]).toEqual([50, undefined]);
   expect([await taken({ ...same, lsn: end(40) }), await taken({ ...other, lsn: end(40) })]).toEqual([50, undefined]);
   expect(await taken({ ...same, lsn: end(1) })).toBeUndefined();
+  // Where the timeline has begun again, WAL may have no commit before its start, but not another one.
+  expect([await taken({ ...other, lsn: START }), await taken(other, { startLsn: SEED.lsn })]).toEqual([50, undefined]);
 });
 
 /** The first segment of a history that has records of this size behind the seed. */

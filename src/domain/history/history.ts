@@ -178,6 +178,12 @@ export function beginsEarlier(log: Log, { startLsn }: History): boolean {
   );
 }
 
+/** Whether `position` is the start of a timeline's WAL, apart from a page header. */
+export function isAtStart(position: Lsn, startLsn = INVALID_LSN): boolean {
+  const distance = position > startLsn ? position - startLsn : startLsn - position;
+  return startLsn !== INVALID_LSN && distance <= PAGE_HEADER_BYTES_MAX;
+}
+
 export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: Log): boolean {
   return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
 }

@@ -20,7 +20,7 @@ export interface PageserverPosition extends Ingested {
 }
 
 /**
- * The time of the pageserver's last commit, in microseconds since 1970. `None`: the pageserver is at the start of the timeline's WAL or
+ * The time of the pageserver's last commit, in microseconds since 1970. `None`: the pageserver is at the start of a branch or
  * has no commit, so any history that begins at its position continues it. `Unknown`: it cannot tell.
  */
 export type PageserverCommit = bigint | 'None' | 'Unknown';

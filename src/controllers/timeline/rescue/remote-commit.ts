@@ -1,9 +1,9 @@
 import { Failure } from '../../../base/failure.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Continuity } from '../../../domain/fingerprint.ts';
-import { PAGE_HEADER_BYTES_MAX } from '../../../domain/history/history.ts';
+import { isAtStart } from '../../../domain/history/history.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
-import { INVALID_LSN, type Lsn, lsn } from '../../../domain/lsn.ts';
+import { type Lsn, lsn } from '../../../domain/lsn.ts';
 import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
 import type { SparseWal } from '../../../safekeeper/wal/last-commit.ts';
@@ -21,14 +21,11 @@ const HAS_NO_COMMIT = 412;
 
 /** The commit that remote WAL must have, to be read from `position` on. Throws a Failure if the pageserver may respond later. */
 export async function findPageserverCommit(
-  { cluster, timeline, record }: Asking,
+  { cluster, timeline }: Asking,
   position: Lsn,
   signal: AbortSignal,
 ): Promise<PageserverCommit> {
-  const starts = [record.positions.baseline?.startLsn, cluster.pageservers?.positions.ancestorOf(timeline)?.lsn];
-  const isAtStart = (start = INVALID_LSN) =>
-    start !== INVALID_LSN && position <= start + PAGE_HEADER_BYTES_MAX && start <= position + PAGE_HEADER_BYTES_MAX;
-  if (starts.some(isAtStart)) return 'None';
+  if (isAtStart(position, cluster.pageservers?.positions.ancestorOf(timeline)?.lsn)) return 'None';
   const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
   const times = await shard?.client.timesOf(shard, timeline.timelineId, position, signal, limits.fingerprintTimeoutMs);
   if (times?.status === HAS_NO_COMMIT) return 'None';
@@ -62,8 +59,12 @@ export async function compareRemoteWal(
   };
   const commit = await findPageserverCommit(asking, position, signal);
   if (commit === 'Unknown') return 'Unknown';
-  if (commit !== 'None')
-    return (await compareLastCommit(asking, { ...range, readByte }, position, commit, signal)).continuity;
+  if (commit !== 'None') {
+    const last = await compareLastCommit(asking, { ...range, readByte }, position, commit, signal);
+    // WAL that a rescue or a compute has begun at this position has no commit before it.
+    const beginsHere = last.lsn === position && isAtStart(position, asking.record.positions.baseline?.startLsn);
+    if (!beginsHere) return last.continuity;
+  }
   const isWithin = await isWithinRecord(readByte, position, range.segmentBytes);
   return isWithin === undefined ? 'Unknown' : isWithin ? 'No' : 'Yes';
 }
