@@ -10,7 +10,8 @@ import { hasReplayed, mayHaveSeeds } from './rescue.ts';
 import { hasGoneOn, isBeyond } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter } from './transitions.ts';
-import type { Scene, Holder } from './scene.ts';
+import type { Scene } from './scene.ts';
+import type { Holder } from '../history/windows.ts';
 import { plant } from './planting.ts';
 
 // What a rescue with seeds does when WAL turns up that its plan did not know of.

@@ -6,7 +6,8 @@ import { type Present, presentOf } from './present.ts';
 import { isBeyond, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { nameWriter } from './take-over.ts';
-import type { Reseeding, Scene, Holder } from './scene.ts';
+import type { Reseeding, Scene } from './scene.ts';
+import type { Holder } from '../history/windows.ts';
 
 // How a rescue puts seeds on the members, and keeps computes from being elected before that is done.
 

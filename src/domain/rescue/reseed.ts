@@ -9,7 +9,8 @@ import { isBeyond, isRelay, isRelayFrom, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
-import type { Reseeding, Scene, Holder } from './scene.ts';
+import type { Reseeding, Scene } from './scene.ts';
+import type { Holder } from '../history/windows.ts';
 import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, plant } from './planting.ts';
 import { followCompute, followNewWal, awaitRefill } from './new-wal.ts';
 

@@ -1,5 +1,4 @@
-import type { SafekeeperId } from '../ids.ts';
-import type { ReplicaStatus } from '../observation.ts';
+import type { Holder } from '../history/windows.ts';
 import type { PageserverPosition } from './pageserver.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { Present } from './present.ts';
@@ -21,9 +20,4 @@ export interface Scene<Current extends Reseeding = Reseeding> {
   readonly replicas: readonly Holder[];
   /** The replica that this phase creates. */
   readonly seed: Seed;
-}
-
-export interface Holder {
-  readonly id: SafekeeperId;
-  readonly status: ReplicaStatus;
 }
