@@ -1,7 +1,7 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** They compute for a minute each, and use the cores while other tests wait. */
-const LONGEST = /\/(seeds|model-check)\.test\.ts$/;
+/** They compute for minutes, and use the cores while other tests wait. */
+const LONGEST = /\/(seeds|more-seeds|found-\d|model-check)\.test\.ts$/;
 
 /** Runs the isolated files first: a shared process ends when one of them is next, and with it all that it has compiled. */
 export default class Sequencer extends BaseSequencer {

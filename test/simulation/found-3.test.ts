@@ -1,0 +1,3 @@
+import { testFoundHistories } from './found.ts';
+
+await testFoundHistories(3);
