@@ -50,3 +50,27 @@ test("an operator that dies while a seed's start is lowered leaves that to the n
     await it.untilSafe();
     expect([isLowered(), it.pageserver.of(timelines[0]!).memory]).toEqual([false, remoteEnd]);
   }));
+
+test('segments that one rescue has given up do not take the place of later commits in the next rescue', () =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const [timeline] = it.timelines;
+    const hiding = {
+      serve: async (request, server) =>
+        request.path.endsWith('/get_timestamp_of_lsn') ? { status: 200, text: '""' } : server(request),
+    };
+    world.network.proxyOf = (origin) => (origin === PAGESERVER_URL ? hiding : undefined);
+    const remoteEnd = await loseAllButUploads(it);
+    await it.decideUntilSafe();
+    expect(pageserver.of(timeline!).memory).toBeLessThan(remoteEnd);
+
+    world.network.proxyOf = () => undefined;
+    await it.restartComputes(2);
+    await it.stopComputes();
+    await world.pass(120);
+    it.strike([1, 2, 3], 'Empty', () => pageserver.crash());
+    await it.untilPlanned();
+    await it.decideUntilSafe();
+    expect(pageserver.of(timeline!).memory).toBeLessThan(remoteEnd);
+    expect(it.entryOf(timeline!)!.walLostBytes).toBeGreaterThan(0);
+  }));

@@ -216,7 +216,7 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
  * Updates `replacedEndLsn` in the next baseline. A person's decision does not clear it, because the replaced history's
  * segments stay in remote storage.
  */
-export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
+export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
   // A decision counts only if it gives up the end of a segment, because only whole segments are uploaded. Distrusting
@@ -227,7 +227,7 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, fo
     (before.conflict !== undefined && next.conflict === undefined) ||
     hasGivenUpSegment;
   const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
-  const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
+  const endLsn = [...ends, givenUpLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
   if (endLsn === INVALID_LSN) return next;
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
 }

@@ -134,7 +134,7 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /** Updates the baseline and the replicas' positions from a judged observation. */
-export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, foreignLsn?: Lsn): Positions {
+export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, givenUpLsn?: Lsn): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
@@ -143,7 +143,7 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   const baseline =
     next === undefined
       ? undefined
-      : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, foreignLsn));
+      : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     // If a person has given up commits, a lost member is no longer expected to come back with them.

@@ -1,4 +1,4 @@
-import { INVALID_LSN, type Lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
@@ -27,15 +27,22 @@ export function hasFilledSegment(
   );
 }
 
+interface Leaving {
+  readonly phase: string;
+  readonly lsn: Lsn;
+  readonly foreignTerm: Term | undefined;
+  readonly unusedRemoteLsn: Lsn | undefined;
+}
+
 /**
- * The last commit of a foreign compute that the rescue gives up, if that compute has uploaded segments past the seeds'
- * position. They stay in remote storage.
+ * The last LSN in the segments that the rescue gives up, and that stay in remote storage; 0 if there are none. Either a foreign
+ * compute has uploaded them, or they are not proven to continue the pageserver's WAL. The baseline may never have got that far.
  */
-export function foreignUploadEnd(
-  replicas: readonly Pick<Replica, 'status'>[],
-  rescue: { readonly phase: string; readonly lsn: Lsn; readonly foreignTerm: Term | undefined } | undefined,
-): Lsn {
-  if (rescue?.phase !== 'Seeding') return INVALID_LSN;
-  const uploaders = replicas.filter((each) => hasFilledSegment([each], rescue.foreignTerm, rescue.lsn));
-  return uploaders.flatMap(({ status }) => status?.commitLsn ?? []).reduce(maxLsn, INVALID_LSN);
+export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
+  if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;
+  const { unusedRemoteLsn, foreignTerm } = rescue;
+  const unusedLsn = unusedRemoteLsn === undefined ? INVALID_LSN : lsn(unusedRemoteLsn - 1n);
+  if (rescue.phase === 'Copying') return unusedLsn;
+  const uploaders = replicas.filter((each) => hasFilledSegment([each], foreignTerm, rescue.lsn));
+  return uploaders.flatMap(({ status }) => status?.commitLsn ?? []).reduce(maxLsn, unusedLsn);
 }

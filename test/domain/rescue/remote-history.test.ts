@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { type Baseline, withReplacedEnd } from '../../../src/domain/history/record.ts';
+import { givenUpUploadsEnd, mayStorageDiffer } from '../../../src/domain/rescue/remote-history.ts';
+
+const SEGMENT = 16n << 20n;
+const endingAt = (endLsn: bigint, more = {}) => ({ endLsn, ...more }) as Baseline;
+
+test.each([
+  [SEGMENT + 100n, true],
+  [SEGMENT - 100n, false],
+])('a decision that takes the end back from %d to the first segment distrusts remote storage: %s', (end, isDoubted) => {
+  const decided = withReplacedEnd(endingAt(end), endingAt(500n, { decidedLsn: 500n }));
+  expect(mayStorageDiffer(decided)).toBe(isDoubted);
+});
+
+test.each(['Seeding', 'Copying'])(
+  'segments that a rescue leaves out in %s are distrusted until they are filled again',
+  (phase) => {
+    const rescue = { phase, lsn: 500n, unusedRemoteLsn: 2n * SEGMENT };
+    const rescued = withReplacedEnd(endingAt(500n), endingAt(500n), givenUpUploadsEnd([], rescue));
+    const isDoubtedAt = (end: bigint) => mayStorageDiffer(withReplacedEnd(rescued, { ...rescued, endLsn: end }));
+    expect([500n, 2n * SEGMENT - 8n, 2n * SEGMENT].map(isDoubtedAt)).toEqual([true, true, false]);
+  },
+);
+
+test('a rescue that can still be cancelled has given up no segment', () => {
+  expect(givenUpUploadsEnd([], { phase: 'Uploading', lsn: 500n, unusedRemoteLsn: SEGMENT })).toBe(0n);
+});
