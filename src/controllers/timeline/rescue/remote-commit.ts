@@ -1,3 +1,4 @@
+import { startDeadline } from '../../../base/deadline.ts';
 import { Failure } from '../../../base/failure.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Continuity } from '../../../domain/fingerprint.ts';
@@ -18,6 +19,8 @@ type Asking = Pick<Observed, 'cluster' | 'timeline' | 'record'>;
 
 /** The pageserver's response if it has no commit up to an LSN. */
 const HAS_NO_COMMIT = 412;
+/** For a whole comparison. It takes up to 450 requests, and the safekeeper asks remote storage for each. */
+const TIMEOUT_MS = 120_000;
 
 /** The commit that remote WAL must have, to be read from `position` on. Throws a Failure if the pageserver may respond later. */
 export async function findPageserverCommit(
@@ -43,8 +46,10 @@ export async function compareRemoteWal(
   asking: Asking,
   { id, ...range }: Omit<SparseWal, 'readByte'> & { readonly id: SafekeeperId },
   position: Lsn,
-  signal: AbortSignal,
+  parent: AbortSignal,
 ): Promise<Continuity> {
+  using deadline = startDeadline(TIMEOUT_MS, "comparing remote WAL with the pageserver's last commit", parent);
+  const { signal } = deadline;
   const client = asking.cluster.safekeepers.get(id)?.client;
   const readByte = async (from: Lsn) => {
     const digest = await client?.walDigest(
