@@ -305,12 +305,14 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
-  if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return none;
+  const fed = { ...none, source: best.id, lsn: endLsn };
+  // Remote storage has more. A replica that is ahead of the pageserver is still read first, because no seed may replace it before.
+  if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return endLsn > lowestLsn ? fed : none;
   // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a
   // compute is the old one. No compute can do so once the history was replaced.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
-  return isFed ? { ...none, source: best.id, lsn: endLsn } : copy;
+  return isFed ? fed : copy;
 }
 
 /**
