@@ -40,9 +40,11 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   const known = record.branches;
   const cutLsn = findCut(observed, acted, before);
   if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
+  // A plan that was made during a conflict lists the branches of both histories, so it does not show which ones are lost.
+  const planned = before?.conflict === undefined ? (observed.status.rescue?.lostBranches ?? []) : [];
   const extend = (facts: BranchFacts) => {
     const rescued = withResult(observed, facts, acted.rescuing?.entry);
-    return withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn));
+    return withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn), planned);
   };
   let facts = extend(known);
   if (facts.lost.size >= LOST_BRANCHES_MAX) facts = extend(withoutDeleted(known, (id) => isDeleted(observed, id)));
@@ -240,10 +242,10 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
 
 /**
  * Judges the branches that begin after `cutLsn`, where WAL was given up. A branch is lost if it was seen before the new
- * history reached its branch point. The other branches are in doubt, up to those in the pageserver's first list after
+ * history reached its branch point, as the `planned` ones were. The other branches are in doubt, up to those in the pageserver's first list after
  * the cut. Branches that appear later belong to the new history.
  */
-function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts {
+function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;
   const { cutLsn } = facts;
   if (cutLsn === undefined || cluster.pageservers === undefined) return facts;
@@ -261,7 +263,6 @@ function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts
     positions.ingested(timeline)?.highestLsn ?? cutLsn,
     record.positions.baseline?.endLsn ?? cutLsn,
   );
-  const planned = observed.status.rescue?.lostBranches ?? [];
   const lost = beyond.filter(({ timelineId, lsn }) => lsn > reachedLsn || planned.includes(timelineId));
   const proven = withLost(facts, idsOf(lost), NO_RESCUE);
   const doubt = doubtAt(clock.wallTimeMs());
