@@ -1,16 +1,13 @@
 import { BAD_REPLICAS_MAX, type RepairBackoff } from '../../api/protection.ts';
 import { sentence } from '../../base/text.ts';
-import type { Advice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { allowsWorkByHand, inPlace, keepPod, restartPod } from '../../domain/next-steps/restart.ts';
 import type { RepairCause } from '../../domain/next-steps/timeline-steps.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
-import { podRestartOf } from './advise.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
 /** After this many failed restarts in a row, waiting is unlikely to help. */
@@ -124,39 +121,6 @@ function lastRepair(
   const { backoff } = cluster.repairOutlooks.of(id);
   if (backoff === undefined || backoff.timelines.length === BAD_REPLICAS_MAX) return backoff;
   return isSameTrouble(backoff, { timelines: [record.name.key], cause: reason }) ? backoff : undefined;
-}
-
-/**
- * The advice when a rescue needs a person to restart a safekeeper. It names the pod's restart if that is allowed, and
- * otherwise what has to happen first. If safekeepers do not run in pods, `advice` is returned unchanged.
- */
-export function byPerson(
-  context: ReconcileContext,
-  id: SafekeeperId,
-  { advice, restart }: Pick<Trouble, 'restart'> & { readonly advice?: Advice | undefined },
-  text?: string,
-): Advice | undefined {
-  const pod = podRestartOf(context, id, restart?.needsRestore);
-  return pod === undefined ? advice : restartPod(pod, advice, text);
-}
-
-/**
- * What has to happen before a person may stop these safekeepers to work on their disks; undefined if nothing. During a
- * rescue a stop may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is still
- * needed, the advice is to do `work` without deleting the pod.
- */
-export function beforeStop(
-  { cluster }: ReconcileContext,
-  ids: readonly SafekeeperId[],
-  work: string,
-): Advice | undefined {
-  for (const { pod, refusals } of ids.map((id) => cluster.repairOutlooks.of(id))) {
-    const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
-    if (pod === undefined || refusal === undefined) continue;
-    const advice = keepPod(pod, refusal);
-    return refusal.isPassing ? { text: `${advice.text}. If that lasts, ${inPlace(work)}` } : advice;
-  }
-  return undefined;
 }
 
 function needsPerson(outcome: Trouble, why: string, repairCause: RepairCause): Outcome {

@@ -11,13 +11,17 @@ export interface Refusal {
   readonly advice?: Advice | undefined;
 }
 
-/** What is known about restarting a safekeeper that runs in a pod. */
-export interface PodRestart {
+/** What is known about stopping a safekeeper that runs in a pod. */
+export interface PodStop {
   readonly id: SafekeeperId;
   /** The pod's name. Undefined until the operator has read the pod. */
   readonly pod: string | undefined;
   /** Why a person may not restart the pod. */
   readonly refusals: readonly Refusal[];
+}
+
+/** What is known about restarting it. */
+export interface PodRestart extends PodStop {
   /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
   /** Set if its restart waits for another timeline in trouble, and no other pod may be restarted either. */
@@ -96,6 +100,21 @@ export function restartPod(
     note,
     action: refusals.length > 0 ? { kind: 'DeletePod', pod } : { kind: 'Repair', safekeeper: Number(id) },
   };
+}
+
+/**
+ * What has to happen before a person may stop these safekeepers to work on their disks; undefined if nothing. During a
+ * rescue a stop may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is still
+ * needed, the advice is to do `work` without deleting the pod.
+ */
+export function beforeStop(pods: readonly PodStop[], work: string): Advice | undefined {
+  for (const { pod, refusals } of pods) {
+    const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
+    if (pod === undefined || refusal === undefined) continue;
+    const advice = keepPod(pod, refusal);
+    return refusal.isPassing ? { text: `${advice.text}. If that lasts, ${inPlace(work)}` } : advice;
+  }
+  return undefined;
 }
 
 /** The work by hand, if the safekeeper may stop but a new pod would not repair it. */

@@ -38,9 +38,8 @@ export function hasEnoughWitnesses(world: World, timeline: Timeline): boolean {
 export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boolean {
   const starts = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? []);
   // Nobody knows what was committed on seeds that are all gone.
-  const areAllOld = timeline.members
-    .map((id) => neon.safekeeper(id).replica(timeline))
-    .every((replica) => replica !== undefined && (replica.start ?? 0) < timeline.seededAt);
+  const replicas = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
+  const areAllOld = replicas.length > 0 && replicas.every(({ start = 0 }) => start < timeline.seededAt);
   return timeline.hasAcceptedLoss && (new Set(starts).size > 1 || areAllOld);
 }
 

@@ -21,7 +21,9 @@ import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { stepOfLateRescue } from '../../../domain/next-steps/late-rescue.ts';
-import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+import { withIgnored, describeLoss, describeRetirement, describeStep } from './wording.ts';
+import type { Obstacle } from './causes.ts';
+import { type RescueObstacle, stepOfRescue } from '../../../domain/next-steps/rescue-steps.ts';
 import { commandOf } from '../../../domain/advice.ts';
 import { disksLost } from '../../../domain/next-steps/lost-quorum.ts';
 import { addressOf } from '../advise.ts';
@@ -35,6 +37,8 @@ export interface Shown {
   readonly rescue: Rescue;
   readonly obstacle?: Obstacle | undefined;
 }
+
+type Problem = RescueObstacle & Pick<RescueEntry, 'refusal'>;
 
 interface Offer {
   readonly entry: RescueEntry;
@@ -66,7 +70,10 @@ const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'Forc
 export function planned(observed: Observed, acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
   const { decision, obstacle, ignored, handled } = offer;
   const rescuing = {
-    entry: { ...offer.entry, ...(obstacle === undefined ? { decision } : stored(observed, obstacle)) },
+    entry: {
+      ...offer.entry,
+      ...(obstacle === undefined ? { decision } : stored(observed, withStep(obstacle))),
+    },
     handled,
   };
   const ordinary = acted.planned.plan;
@@ -106,14 +113,15 @@ export function inProgress(
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
   const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, step, doing) : undefined;
-  const problem = obstacle ?? late;
+  const stop = withStep(obstacle);
+  const problem = stop ?? late;
   const plan: Plan = {
     kind: 'Wait',
     reason: 'Rescuing',
     ready: 'ReplicaLost',
     stalled: problem === undefined ? undefined : 'Rescuing',
     untilMs: input.nowMs + pauseMsAfter(observed, { step, rescue }, problem !== undefined),
-    message: describeProblem(observed, obstacle, late) ?? `${doing}. Keep computes and pageservers running.`,
+    message: describeProblem(observed, stop, late) ?? `${doing}. Keep computes and pageservers running.`,
     ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
   };
   return {
@@ -238,15 +246,15 @@ function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
 
 function describeProblem(
   observed: Observed,
-  obstacle: Obstacle | undefined,
-  late: Obstacle | undefined,
+  obstacle: RescueObstacle | undefined,
+  late: RescueObstacle | undefined,
 ): string | undefined {
   const { problem, action } = obstacle ?? late ?? {};
   if (problem === undefined) return undefined;
   return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
 }
 
-function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
+function describeLate(observed: Observed, step: RescueStep, doing: string): RescueObstacle {
   const { safekeepers, repairOutlooks } = observed.cluster;
   const restarted = step.kind === 'Restart' ? step.id : undefined;
   const { obstacles = [], failure, pod } = restarted === undefined ? {} : repairOutlooks.of(restarted);
@@ -261,6 +269,10 @@ function describeLate(observed: Observed, step: RescueStep, doing: string): Obst
   return { problem: `${text}.`, action };
 }
 
-function stored(observed: Observed, { refusal, problem, action }: Obstacle) {
+function withStep(obstacle: Obstacle | undefined): Problem | undefined {
+  return obstacle === undefined ? undefined : { ...stepOfRescue(obstacle), refusal: obstacle.refusal };
+}
+
+function stored(observed: Observed, { problem, action, refusal }: Problem) {
   return { refusal, problem: cut(problem), ...storeCommand(action, addressOf(observed)) };
 }

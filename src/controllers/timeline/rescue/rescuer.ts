@@ -33,15 +33,8 @@ import { voidOldHorizons } from './old-horizons.ts';
 import { findTimes } from './times.ts';
 import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
-import {
-  describeMoveAway,
-  describeObjection,
-  describeRefusal,
-  describeReopen,
-  describeStep,
-  describeUnreadStorage,
-  describeDisabled,
-} from './wording.ts';
+import { disabled, inTheWay, refused, tombstone, unreadStorage } from './causes.ts';
+import { describeStep } from './wording.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { NO_COMMAND } from '../../../api/command.ts';
 
@@ -141,8 +134,8 @@ export class Rescuer {
         rescuing: { ...begun.rescuing, handled: isAutomatic ? handled : pendingAnnotation(observed) },
       };
     }
-    const disabled = veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined;
-    const obstacle = plan.refusal === undefined ? disabled : describeRefusal(observed, input, plan.refusal);
+    const vetoed = veto === 'RecoveryDisabled' ? disabled(observed) : undefined;
+    const obstacle = plan.refusal === undefined ? vetoed : refused(observed, input, plan.refusal);
     const ignored = verdict === 'Decided' ? undefined : strayAnnotation(observed, input);
     const decision = decisionFor(input.timeline, plan);
     return planned(observed, acted, input, plan, { entry, decision, obstacle, ignored, handled });
@@ -158,23 +151,24 @@ export class Rescuer {
     const veto = this.options.veto(observed);
     const isDisputed = mayObject(input.decision) && isUnderWay(rescue) && mayCancel(rescue) && next.kind !== 'Reopen';
     const step = veto === undefined && !isDisputed ? next : allowedUnder(veto, rescue, next);
-    if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(rescue) };
+    if (isDisputed && step.kind === 'Wait')
+      return { step, rescue, obstacle: { kind: 'UnclearAnnotation', rescue: rescue.id } };
     switch (step.kind) {
       case 'SaveState':
         return { step, rescue: step.rescue };
       case 'Wait':
-        return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined };
+        return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? disabled(observed) : undefined };
       case 'Copy':
         return { step, rescue };
       case 'Restart':
       case 'CannotProbe':
-        return { step, rescue, obstacle: describeUnreadStorage(input, rescue, step) };
+        return { step, rescue, obstacle: unreadStorage(input, rescue, step) };
       case 'Refuse':
-        return { step, rescue, obstacle: describeRefusal(observed, input, step.refusal) };
+        return { step, rescue, obstacle: refused(observed, input, step.refusal) };
       case 'MoveAway':
-        return { step, rescue, obstacle: describeMoveAway(observed, input, step.id) };
+        return { step, rescue, obstacle: inTheWay(observed, input, step.id) };
       case 'Reopen':
-        return { step, rescue, obstacle: describeReopen(observed, input, step.id) };
+        return { step, rescue, obstacle: tombstone(observed, input, step.id) };
       default:
         return await attempt(observed, input, rescue, step, signal);
     }
@@ -276,24 +270,17 @@ async function attempt(
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof Failure)) throw error;
-    const problem = `${describeError(error)}.`;
-    if (step.kind === 'AppendRecord') {
-      const refusal = describeRefusal(observed, input, 'NoPreviousRecord');
-      return {
-        step,
-        rescue,
-        obstacle: { ...refusal, problem: `The missing WAL record cannot be written: ${problem} ${refusal.problem}` },
-      };
-    }
+    const failure = describeError(error);
+    if (step.kind === 'AppendRecord')
+      return { step, rescue, obstacle: refused(observed, input, 'NoPreviousRecord', failure) };
     // An unreachable safekeeper is not reported as a problem yet, because the rescue itself restarts safekeepers. If it
     // stays away, the phase becomes overdue.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
     const isInTheWay =
       (step.kind === 'Create' || step.kind === 'Exclude') && /not empty|already exists/i.test(error.message);
-    if (!isInTheWay) return { step, rescue, obstacle: { problem } };
-    if (!observed.cluster.mayRepair(step.id))
-      return { step, rescue, obstacle: describeMoveAway(observed, input, step.id) };
+    if (!isInTheWay) return { step, rescue, obstacle: { kind: 'RequestFailed', failure } };
+    if (!observed.cluster.mayRepair(step.id)) return { step, rescue, obstacle: inTheWay(observed, input, step.id) };
     learnSeal(observed, step.id);
     return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
   }

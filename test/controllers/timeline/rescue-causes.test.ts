@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { RepairOutlooks } from '../../../src/controllers/state/repair-outlooks.ts';
-import { describeMoveAway, describeRefusal, describeReopen } from '../../../src/controllers/timeline/rescue/wording.ts';
+import { inTheWay, refused, tombstone } from '../../../src/controllers/timeline/rescue/causes.ts';
 import type { Observed } from '../../../src/controllers/timeline/steps.ts';
 import type { SafekeeperId } from '../../../src/domain/ids.ts';
+import { stepOfRescue } from '../../../src/domain/next-steps/rescue-steps.ts';
 import type { RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import type { Blocker } from '../../../src/protection/disruptions/blocker.ts';
 
@@ -28,10 +29,11 @@ function observedWith(...refusals: Blocker[]): Observed {
   return { cluster, timeline, observation: new Map(), record: { positions: {} } } as unknown as Observed;
 }
 
-const reopen = (observed: Observed) => describeReopen(observed, {} as RescueInput, ID);
-const moveAway = (observed: Observed) => describeMoveAway(observed, { replicas: [] } as unknown as RescueInput, ID);
+const reopen = (observed: Observed) => stepOfRescue(tombstone(observed, {} as RescueInput, ID));
+const moveAway = (observed: Observed) =>
+  stepOfRescue(inTheWay(observed, { replicas: [] } as unknown as RescueInput, ID));
 const upgrade = (observed: Observed) =>
-  describeRefusal(observed, { members: { all: [1n, ID, 3n] } } as unknown as RescueInput, 'SafekeeperTooOld');
+  stepOfRescue(refused(observed, { members: { all: [1n, ID, 3n] } } as unknown as RescueInput, 'SafekeeperTooOld'));
 
 test.each([
   ['Restart its pod', reopen, 'DeletePod'],
@@ -79,5 +81,6 @@ test.each([
     status: { computes },
   }));
   const observed = { ...observedWith(), rescue: { phase: 'Copying' } } as Observed;
-  expect(describeMoveAway(observed, { replicas, managed: [] } as unknown as RescueInput, ID).problem).toContain(words);
+  const cause = inTheWay(observed, { replicas, managed: [] } as unknown as RescueInput, ID);
+  expect(stepOfRescue(cause).problem).toContain(words);
 });

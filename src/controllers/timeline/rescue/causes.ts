@@ -1,0 +1,133 @@
+import { annotations } from '../../../api/names.ts';
+import { hasWal, relate } from '../../../domain/history/history.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
+import { INVALID_LSN } from '../../../domain/lsn.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
+import type { RescueCause } from '../../../domain/next-steps/rescue-steps.ts';
+import type { PodStop } from '../../../domain/next-steps/restart.ts';
+import { statusOf } from '../../../domain/replicas/replica-state.ts';
+import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
+import type { Rescue } from '../../../domain/rescue/rescue.ts';
+import type { RescueStep } from '../../../domain/rescue/steps.ts';
+import { INITIAL_TERM } from '../../../domain/term.ts';
+import { liftSeals } from '../../access/discovery/lift-seals.ts';
+import { podRestartOf, setRecovery } from '../advise.ts';
+import type { Observed } from '../steps.ts';
+import { createBranch, toPageserver } from './last-resort.ts';
+
+// Collects what the table in domain/next-steps/rescue-steps.ts has to know of a rescue that cannot go on.
+
+/** Why a rescue cannot go on. `refusal` is set if the status names that reason for programs. */
+export type Obstacle = RescueCause & { readonly refusal?: RescueRefusal };
+
+export function disabled(observed: Observed): Obstacle {
+  return { kind: 'RecoveryDisabled', enable: setRecovery(observed, 'mode', 'Propose') };
+}
+
+export function refused(observed: Observed, input: RescueInput, refusal: RescueRefusal, failure?: string): Obstacle {
+  return { ...causeOfRefusal(observed, input, refusal, failure), refusal };
+}
+
+function causeOfRefusal(
+  observed: Observed,
+  { pageserver, members, unrestartable: [id] = [] }: RescueInput,
+  kind: RescueRefusal,
+  failure: string | undefined,
+): RescueCause {
+  const { cluster, timeline } = observed;
+  const { tenantId, timelineId } = timeline;
+  const controller = cluster.spec.storageController;
+  const branch = () => createBranch(observed, pageserver.kind === 'Position' ? pageserver.lowestLsn : undefined);
+  switch (kind) {
+    case 'PageserverNotNamed':
+      return { kind, hasController: controller !== undefined };
+    case 'PageserverUnreachable':
+      return { kind, problem: pageserver.kind === 'Unknown' ? pageserver.problem : undefined };
+    case 'NotOnPageserver': {
+      const path = `timeline/${timelineId}/archival_config`;
+      return { kind, unarchive: toPageserver(observed, 'PUT', path, { state: 'Unarchived' }) };
+    }
+    case 'ConfigurationUnknown': {
+      const origin = controller?.url ?? 'http://STORAGE-CONTROLLER:1234';
+      return { kind, url: `${origin}/debug/v1/tenant/${tenantId}/timeline/${timelineId}/locate` };
+    }
+    case 'WalBehindGap':
+    case 'ShardsDiffer':
+      return { kind, branch: branch() };
+    case 'NoPreviousRecord':
+      return { kind, branch: branch(), failure };
+    case 'SafekeeperTooOld':
+      return { kind, pods: members.all.map((each) => podStopOf(observed, each)) };
+    case 'PodNotRestartable':
+      return { kind, id, stranding: id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id) };
+    case 'TooFewSafekeepers':
+    case 'BranchPointLost':
+      return { kind };
+  }
+}
+
+/** The safekeeper has a seal or a replica that only a person can move away. */
+export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
+  const { timeline, cluster, observation } = observed;
+  // A replica with a status is not sealed, although the pod may still report the seal that a compute has replaced.
+  const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
+  const pod = isSealed ? cluster.podOf(id) : undefined;
+  const lift = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
+  if (lift !== undefined) {
+    const wouldStay = input.hasLastingTombstones === true && input.membership?.generation === 0;
+    return { kind: 'SealInTheWay', id, lift, waitingCompute: wouldStay ? input.timeline.timelineId : undefined };
+  }
+  return {
+    kind: 'DirectoryInTheWay',
+    own: podStopOf(observed, id),
+    alike: movedTogether(observed, input, id).map((each) => podStopOf(observed, each)),
+    compute: computeInTheWay(observed, id),
+    mayInjectRestore: cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true,
+  };
+}
+
+/**
+ * The safekeepers whose replicas a person could move away in one go. With five members, up to four hollow replicas
+ * block the copies of a survivor. Without a compute none of them can change, so they are listed together.
+ */
+function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
+  const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
+  const isIdle = replicas.every(({ status }) => (status?.computes ?? 0) === 0);
+  const mayList = observed.rescue?.phase === 'Copying' && replicas.length > USUAL_MEMBER_COUNT && isIdle;
+  return mayList && ids.includes(id) ? ids : [id];
+}
+
+/** A compute that would create the replica again after a person has moved it away. */
+function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
+  const [status, { baseline }] = [statusOf(observation, id), record.positions];
+  if (status === undefined) return undefined;
+  // Unless a survivor is copied, only a compute that was never elected should be stopped. Any other may still send WAL
+  // to the seeds.
+  const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
+  if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
+  const isGivenUp =
+    status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
+  return hasWal(status) && !isGivenUp ? undefined : { timelineId: timeline.timelineId, writes: hasWal(status) };
+}
+
+export function tombstone(observed: Observed, { decision }: RescueInput, id: SafekeeperId): Obstacle {
+  const goOn = decision?.order === 'Cancel' ? { key: annotations.rescue, value: decision.id } : undefined;
+  return { kind: 'Tombstone', id, restart: podRestartOf(observed, id, false), goOn };
+}
+
+/** Undefined unless `restore` could not look for partial segments in remote storage. The restart is retried meanwhile. */
+export function unreadStorage(
+  { readers }: RescueInput,
+  rescue: Rescue,
+  step: Extract<RescueStep, { kind: 'Restart' | 'CannotProbe' }>,
+): Obstacle | undefined {
+  const failure = step.kind === 'Restart' && step.seed?.isProbe === true ? readers?.get(step.id)?.problem : undefined;
+  if (step.kind === 'Restart' && failure === undefined) return undefined;
+  const skip = { key: annotations.rescue, value: `${rescue.id} skip-partial-segments` };
+  return { kind: 'StorageUnread', id: step.id, failure, skip };
+}
+
+function podStopOf({ cluster }: Observed, id: SafekeeperId): PodStop {
+  const { pod, refusals } = cluster.repairOutlooks.of(id);
+  return { id, pod, refusals };
+}

@@ -1,0 +1,205 @@
+import { nameAll } from '../../base/text.ts';
+import type { Action, Advice } from '../advice.ts';
+import type { SafekeeperId, TimelineId } from '../ids.ts';
+import { namePageserver } from './late-rescue.ts';
+import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod } from './restart.ts';
+
+// For each cause that stops a rescue, what a person should do.
+
+/** What stops a rescue, in whole sentences that end with the step, and the command for that step. */
+export interface RescueObstacle {
+  readonly problem: string;
+  readonly action?: Action | undefined;
+}
+
+/** An annotation that gives the rescue an order. */
+interface Order {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** The details that the advice needs, for each kind of cause. `branch` creates the branch in which the database goes on. */
+interface Causes {
+  RecoveryDisabled: { readonly enable: Action };
+  PageserverNotNamed: { readonly hasController: boolean };
+  PageserverUnreachable: { readonly problem: string | undefined };
+  NotOnPageserver: { readonly unarchive: Action };
+  TooFewSafekeepers: object;
+  /** At `url` the storage controller names the timeline's members. */
+  ConfigurationUnknown: { readonly url: string };
+  WalBehindGap: { readonly branch: Action };
+  ShardsDiffer: { readonly branch: Action };
+  /** `failure` is why the rescue's last attempt to write the record has failed. */
+  NoPreviousRecord: { readonly branch: Action; readonly failure?: string | undefined };
+  SafekeeperTooOld: { readonly pods: readonly PodStop[] };
+  PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
+  BranchPointLost: object;
+  /** `waitingCompute` names the timeline if a compute that waits for it has to be stopped first. */
+  SealInTheWay: {
+    readonly id: SafekeeperId;
+    readonly lift: Action;
+    readonly waitingCompute: TimelineId | undefined;
+  };
+  DirectoryInTheWay: {
+    readonly own: PodStop;
+    /** The safekeepers whose directories could be moved in one go, including this one. */
+    readonly alike: readonly PodStop[];
+    /** A compute that would create the replica again. */
+    readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
+    readonly mayInjectRestore: boolean;
+  };
+  /** The rescue is to end, and has left a tombstone. `goOn` is set if a person has cancelled it. */
+  Tombstone: { readonly id: SafekeeperId; readonly restart: PodRestart | undefined; readonly goOn: Order | undefined };
+  /** `failure` is undefined if `restore` has no access to remote storage. */
+  StorageUnread: { readonly id: SafekeeperId; readonly failure: string | undefined; readonly skip: Order };
+  UnclearAnnotation: { readonly rescue: string };
+  /** A request has failed. The rescue sends it again by itself. */
+  RequestFailed: { readonly failure: string };
+}
+
+export type RescueCause = { [Kind in keyof Causes]: { readonly kind: Kind } & Causes[Kind] }[keyof Causes];
+
+export const BRANCH_POINT_LOST =
+  'This timeline branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete the branch in Neon, and create it again.';
+
+const MOVE_IN_PLACE = 'move the directory while only its container is stopped';
+
+const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueObstacle } = {
+  RecoveryDisabled: ({ enable }) => ({
+    problem:
+      'spec.recovery.mode is Disabled. Set it to Propose: the rescue can then run, and other recoveries wait for your approval.',
+    action: enable,
+  }),
+  PageserverNotNamed: ({ hasController }) => ({
+    problem: `No replica is known to be usable, and spec.pageservers does not say where the pageserver is.${hasController ? '' : ' Put its host in place of PAGESERVER.'}`,
+    action: namePageserver(hasController),
+  }),
+  PageserverUnreachable: ({ problem = 'it does not respond' }) => ({
+    problem: `The pageserver's position is unknown: ${problem}. Do not restart a pageserver that runs.`,
+    action: { kind: 'ShowSetting', field: 'pageservers' },
+  }),
+  NotOnPageserver: ({ unarchive }) => ({
+    problem: 'The pageserver does not list this timeline. If it was not deleted, it is archived.',
+    action: unarchive,
+  }),
+  TooFewSafekeepers: () => ({
+    problem: "Fewer than a majority of the timeline's safekeepers are running. Start them, if need be on empty disks.",
+    action: { kind: 'ListPods' },
+  }),
+  ConfigurationUnknown: ({ url }) => ({
+    problem:
+      "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members that the timeline had.",
+    action: { kind: 'Get', url },
+  }),
+  WalBehindGap: ({ branch }) =>
+    goOnInBranch(
+      'A replica has later WAL that the pageserver cannot read: either the WAL before it is missing, or it belongs to another history.',
+      branch,
+    ),
+  ShardsDiffer: ({ branch }) =>
+    goOnInBranch(
+      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
+      branch,
+    ),
+  NoPreviousRecord: ({ branch, failure }) =>
+    goOnInBranch(
+      (failure === undefined ? '' : `The missing WAL record cannot be written: ${failure}. `) +
+        "After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue writes a new record, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
+      branch,
+    ),
+  SafekeeperTooOld: ({ pods }) => {
+    const { text, action }: Advice = beforeStop(pods, 'upgrade only its container') ?? {
+      text: 'Upgrade them, or give their pods the restore container, which replaces the replicas',
+      action: { kind: 'Check' },
+    };
+    return {
+      problem: `Safekeepers before release-9129 of Neon cannot create a timeline again after it was removed from them, unless they restart. ${text}.`,
+      action,
+    };
+  },
+  PodNotRestartable: ({ id, stranding }) => {
+    const { message, advice } = stranding ?? {};
+    return {
+      problem: `The rescue has to restart safekeeper ${id}, but ${message}.${advice === undefined ? '' : ` ${advice.text}.`}`,
+      action: advice?.action ?? { kind: 'ListPods' },
+    };
+  },
+  BranchPointLost: () => ({ problem: BRANCH_POINT_LOST }),
+  SealInTheWay: ({ id, lift, waitingCompute }) => {
+    // Removing the replica that such a compute creates would take a restart, which brings back the seals of all timelines.
+    const first =
+      waitingCompute === undefined
+        ? ''
+        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace that only with release-9129 of Neon or later. ${stopCompute(waitingCompute)}`;
+    return {
+      problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
+      action: lift,
+    };
+  },
+  DirectoryInTheWay: moveDirectory,
+  Tombstone: clearTombstone,
+  StorageUnread: ({ id, failure = 'Its restore container has no access to remote storage.', skip }) => ({
+    problem: `Safekeeper ${id} cannot look for partial segments in remote storage. Correct that, or use the command to give up the commits in those segments. ${failure}`,
+    action: { kind: 'AnnotateTimeline', ...skip },
+  }),
+  UnclearAnnotation: ({ rescue }) => ({
+    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set it to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
+    action: { kind: 'CancelRescue' },
+  }),
+  RequestFailed: ({ failure }) => ({ problem: `${failure}.` }),
+};
+
+export function stepOfRescue(cause: RescueCause): RescueObstacle {
+  return (STEPS[cause.kind] as (cause: RescueCause) => RescueObstacle)(cause);
+}
+
+function goOnInBranch(why: string, branch: Action): RescueObstacle {
+  return {
+    problem: `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`,
+    action: branch,
+  };
+}
+
+function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['DirectoryInTheWay']): RescueObstacle {
+  const first = beforeStop([own], MOVE_IN_PLACE);
+  if (first !== undefined)
+    return {
+      problem: `Safekeeper ${own.id} has a directory of this timeline, which can be moved away only during a restart. ${first.text}.`,
+      action: first.action,
+    };
+  const ids = (beforeStop(alike, MOVE_IN_PLACE) === undefined ? alike : [own]).map(({ id }) => id);
+  const who = ids.length === 1 ? `Safekeeper ${own.id} has` : `Each of ${nameAll('safekeeper', ids)} has`;
+  const parts = [
+    compute === undefined
+      ? ''
+      : `A compute that ${compute.writes ? 'writes WAL that the rescue gives up' : 'sends no WAL'} would create the replica again before the rescue can copy it. ${stopCompute(compute.timelineId)}`,
+    `${who} a directory of this timeline, and no restore container with which the operator could move it away. `,
+    ids.length === 1
+      ? ''
+      : 'Handle one safekeeper at a time, and start no compute on the timeline until they have their copies. ',
+    'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew',
+    mayInjectRestore ? '. Or set spec.protection.injectRestore' : '',
+    '. The rescue then goes on.',
+  ];
+  return { problem: parts.join(''), action: { kind: 'Quarantine' } };
+}
+
+function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObstacle {
+  const byHand: Advice = { text: 'Restart it, and run rescue again' };
+  const { text, action } =
+    restart === undefined ? byHand : restartPod(restart, byHand, 'Restart its pod before you run rescue again');
+  const problem = `Safekeeper ${id} refuses the timeline, because the rescue has removed its replica. ${text}.`;
+  if (restart === undefined || action !== undefined || goOn === undefined) return { problem, action };
+  return {
+    problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,
+    action: { kind: 'AnnotateTimeline', ...goOn },
+  };
+}
+
+/**
+ * The advice to stop a compute. It names the timeline and says that this is an exception, because the cluster's status
+ * shows it right below the advice to keep computes running.
+ */
+function stopCompute(timelineId: TimelineId): string {
+  return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
+}
