@@ -140,7 +140,10 @@ export class PodWatch {
     // The watch also reports a pod as deleted if it merely stops matching the selector. The next scan corrects that.
     const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
     const isFirstSight = change.kind === 'Added' && last < Infinity;
-    if (last > (this.ended.get(uid) ?? -1)) {
+    const known = this.ended.get(uid) ?? -1;
+    // A kubelet counts from 0 again if its node has lost the old containers, as it may in a reboot.
+    const isCountedAnew = last < known && known < Infinity;
+    if (last > known || isCountedAnew) {
       this.ended.set(uid, last);
       if (!isFirstSight) return 'Ended';
     }

@@ -69,11 +69,9 @@ const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'Forc
 
 export function planned(observed: Observed, acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
   const { decision, obstacle, ignored, handled } = offer;
+  const stop = withStep(obstacle);
   const rescuing = {
-    entry: {
-      ...offer.entry,
-      ...(obstacle === undefined ? { decision } : stored(observed, withStep(obstacle))),
-    },
+    entry: { ...offer.entry, ...(stop === undefined ? { decision } : stored(observed, stop)) },
     handled,
   };
   const ordinary = acted.planned.plan;
