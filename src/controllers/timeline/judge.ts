@@ -97,6 +97,9 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
+  // WAL after the last known commit may be committed too, because a crash makes a safekeeper forget its last commits.
+  if (witnesses.some(({ status }) => status.flushLsn > (baseline?.endLsn ?? status.flushLsn)))
+    return record.noteRest(undefined);
   if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
   if (baseline?.endLsn !== record.positions.baseline?.endLsn) return record.noteRest(undefined);
   if (hasQuorum && readAtMs - record.readAtMs >= IDLE_MS_MIN) record.noteRest(clock.wallTimeMs());
