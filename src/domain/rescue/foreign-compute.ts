@@ -62,11 +62,15 @@ export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Te
   return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
 }
 
-/** Whether the pageserver has other WAL than this log, at a position that a term newer than the baseline wrote. */
+/**
+ * Whether the pageserver has other WAL than this log, at a position that the baseline does not vouch for: after the baseline's end, or
+ * where a newer term wrote.
+ */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  return differsFromPageserver(log) && termHistory.some(isNew);
+  const isAfter = baseline !== undefined && (sharedCommit?.lsn ?? 0n) >= baseline.endLsn;
+  return differsFromPageserver(log) && (isAfter || termHistory.some(isNew));
 }
 
 function endsBeforePageserver(
