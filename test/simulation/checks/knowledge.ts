@@ -155,7 +155,7 @@ export class Knowledge {
       (errorMs) => 2 * Math.abs(errorMs) < GRACE_S * 1_000,
     );
     const hasRestarted = operator.starts !== this.operatorStarts;
-    if (hasRestarted && this.operatorStarts === 0 && this.world.nodes)
+    if (hasRestarted && this.operatorStarts === 0 && this.world.setup.source === 'Pods')
       this.hasMissedPod = neon.safekeepers.some(({ podUrl }) => podUrl === undefined);
     this.operatorStarts = operator.starts;
     const isSilent = neon.time.nowMs - kubernetes.silencedAtMs < SILENCE_S * 1_000;

@@ -1,6 +1,7 @@
 import { EMPTY_LOG } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
+import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { type Knowledge, showsDeletion } from './knowledge.ts';
@@ -72,7 +73,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
   const mixedCount = neon.liveTimelines.filter((each) => hasDiskFromBeforeSeeds(world, each)).length;
   const { degraded = 0 } = resources.status.timelines ?? {};
-  if (neon.liveTimelines.some((each) => hasBegunAgain(world, each))) return;
+  if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
   if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
@@ -143,6 +144,17 @@ function mayBeRestarted(world: World, id: number): boolean {
   };
   return (
     world.protection !== undefined && world.neon.liveTimelines.every((each) => !isNeeded(each) && !seemsNeeded(each))
+  );
+}
+
+/** The decision keeps all of the survivor's WAL, so a member with less is replaced. `unfinishedRescues` expects that to end. */
+function lacksSurvivorsTail(world: World, timeline: Timeline): boolean {
+  const entry = rescueOf(world, timeline);
+  const endOf = (id: number) => world.neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity;
+  return (
+    entry?.phase === 'Copying' &&
+    world.protection === undefined &&
+    timeline.members.some((id) => endOf(id) < parsePosition(entry.lsn))
   );
 }
 
