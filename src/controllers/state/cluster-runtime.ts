@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import { readableLsn } from '../../domain/replicas/timeline-facts.ts';
 import { isExplained } from '../../domain/replicas/timeline-facts.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -296,7 +297,7 @@ export class ClusterRuntime {
     const offeredLsn = (key: string) => {
       const record = timelines.get(key);
       const isOffered = record?.verdict === undefined || quorumOf(record.verdict) === 'True';
-      return isOffered ? record?.positions.baseline?.endLsn : undefined;
+      return isOffered && record !== undefined ? readableLsn(record.positions) : undefined;
     };
     const place = { connection, controllerUrl: storageController?.url, namespace: this.namespace };
     this.named =

@@ -133,6 +133,15 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
   };
 }
 
+/**
+ * How far a pageserver can read the timeline. A safekeeper serves only WAL that it knows to be committed. A crash makes it forget its
+ * last commits, until a compute is elected again.
+ */
+export function readableLsn({ baseline, replicas }: Positions): Lsn {
+  const commits = [...replicas.values()].map(({ commitLsn = INVALID_LSN }) => commitLsn);
+  return minLsn(baseline?.endLsn ?? INVALID_LSN, commits.reduce(maxLsn, INVALID_LSN));
+}
+
 /** Updates the baseline and the replicas' positions from a judged observation. */
 export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, givenUpLsn?: Lsn): Positions {
   const { plan, replicas } = planned;
