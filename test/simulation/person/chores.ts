@@ -153,6 +153,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: (world) => needingNewList(world).length > 0,
     perform: updateComputeLists,
   },
+  'add a safekeeper to the computes that was never a member': {
+    words: /check that neon.safekeepers names it/,
+    applies: (_world, { timeline, safekeepers }) =>
+      safekeepers.some(({ id }) => timeline?.members.includes(id) === false),
+  },
   'lets the safekeeper start': {
     words: /The log of restore says what safekeepers? .* for\./,
     // Outside of pods there is no command for that log, which names the order.
