@@ -10,8 +10,7 @@ export interface Advice {
   /** The command that carries out the last sentence of `text`. */
   readonly action?: Action | undefined;
   /**
-   * Set if the command stands inside the last sentence of `text`. It is the part of that sentence after the command,
-   * and may be empty.
+   * The words that follow the command, if the command stands inside the last sentence of `text`. May be empty.
    */
   readonly rest?: string | undefined;
   /** Whole sentences that follow the advice: alternatives, or how to keep the problem from recurring. */
@@ -79,7 +78,7 @@ type OtherAction =
   | { readonly kind: 'Get'; readonly url: string }
   | { readonly kind: 'Send'; readonly method: string; readonly url: string; readonly body: object }
   /**
-   * An HTTP request to Neon's API. `rest` is the path after that of the timeline. The advice's text names the server.
+   * An HTTP request to Neon's API. `rest` is appended to the timeline's URL path. The advice's text names the server.
    */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 

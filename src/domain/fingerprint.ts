@@ -32,20 +32,21 @@ export const WINDOW_BYTES = 64n * 1024n;
  */
 export const DIGEST_HEX_DIGITS = 12;
 
-/** A commit, by the time that its compute has written into its WAL record. */
+/** Identifies a commit by the timestamp in its WAL record. */
 export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
-  /** Only of a pageserver: the latest time that it knew just before the commit that it is compared with. */
+  /** Set only for a pageserver's commit: the latest commit time that the pageserver knew just before the compared commit. */
   readonly earlierUs?: bigint | undefined;
 }
 
-/** Bytes of WAL that only one history has. A safekeeper gives a fingerprint, and a pageserver the time of its last commit. */
+/** A value that tells one history from all others: a fingerprint from a safekeeper, or the time of a pageserver's last commit. */
 export type Mark = Fingerprint | CommitTime;
 
 /**
- * Whether WAL continues a history: `known` is a mark of that history, and `read` are the marks that were read from the WAL at the same
- * place. Every comparison of bytes ends here, whether the WAL is on a replica, on an old disk or in remote storage, or was sent by a compute.
+ * Whether WAL continues a history: `known` is a mark of that history, and `read` are the marks that were read from the WAL at the
+ * same place. All comparisons of WAL contents use this function, whether the WAL is on a replica, on an old disk or in remote
+ * storage, or was sent by a compute.
  */
 export function continuityOf<Kind extends Mark>(known: Kind | undefined, read: readonly Kind[] = []): Continuity {
   if (known === undefined) return 'Unknown';
@@ -59,7 +60,8 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known || 'digest' in read) return 'Unknown';
   // One compute has written both times, so no two clocks are compared.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // A pageserver may know a later time from a transaction that was written earlier. It then knew that time before this commit too.
+  // A later time on the pageserver need not mean another history: commit times are not strictly in WAL order, so that time may
+  // belong to an earlier WAL record. In that case `earlierUs` is the same time.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }

@@ -19,8 +19,8 @@ export function compareLogEnds(a: LogEnd, b: LogEnd): number {
 }
 
 /**
- * Order by (last_log_term, flush_lsn, term, commit_lsn). The log comes before `term`: a replica with a high term and a
- * shorter log only voted late, and copying it could drop acknowledged WAL.
+ * Order by (last_log_term, flush_lsn, term, commit_lsn). The end of the log counts more than `term`: a replica with a high term
+ * and a shorter log only voted late, and copying it could drop acknowledged WAL.
  */
 export function compareLogPositions(a: LogPosition, b: LogPosition): number {
   return compareLogEnds(a, b) || compare(a.term, b.term) || compare(a.commitLsn, b.commitLsn);

@@ -46,8 +46,9 @@ export function quorumSize(memberCount: number): number {
 }
 
 /**
- * How many witnesses a recovery must read: 2 of 3, or 3 of 5. That many always include one that has every acknowledged
- * WAL record, and one that voted in every term that was won ("The witness bound" in docs/internals/recovery.md).
+ * How many witnesses a recovery must read: 2 of 3, or 3 of 5. That many witnesses overlap with every majority. So for each
+ * acknowledged WAL record one of them has it, and for each won election one of them voted in it ("The witness bound" in
+ * docs/internals/recovery.md).
  */
 export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;

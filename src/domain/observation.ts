@@ -38,7 +38,7 @@ export interface ReplicaStatus extends LogPosition {
   readonly hasMetCompute?: boolean;
   /** Whether a pageserver, or any other client, streams WAL from this replica. */
   readonly isRead?: boolean;
-  /** Set if a rescue has given the replica a temporary membership configuration. `membership` leaves that one out. */
+  /** Set if a rescue has given the replica a temporary membership configuration. `membership` does not show that configuration. */
   readonly hasBorrowedGeneration?: true;
   /** Set if a rescue has lowered the replica's start for a moment. `timelineStartLsn` has the true start. */
   readonly hasLoweredStart?: true;
@@ -96,8 +96,8 @@ export interface Reading {
   readonly finishedMs: number;
   readonly answer: Answer;
   /**
-   * Set if the replica was read twice in this round: the status from the first read. Use this one to judge whether a
-   * peer lags, because the second read is newer than the peers' reads.
+   * The status from the first read, if the replica was read twice in this round. Use it to judge whether a peer lags, because the
+   * second read is newer than the peers' reads.
    */
   readonly firstStatus?: ReplicaStatus | undefined;
 }

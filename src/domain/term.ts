@@ -55,7 +55,8 @@ export function maxTerm(a: Term, b: Term): Term {
 const TERMS_PER_SECOND = 1024n;
 
 /**
- * The term of a new fence. It follows the clock, so that the fences of two operators are ordered without coordination.
+ * The term of a new fence. It grows with the time of day, so that the later of two operators' fences has the higher term, without
+ * any coordination.
  */
 export function fenceTerm(highest: Term, wallTimeMs: number): Term {
   const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));

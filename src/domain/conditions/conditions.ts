@@ -21,7 +21,7 @@ export type ResourceProblem = Extract<
   | 'InternalError'
 >;
 
-/** Problems with several possible causes: after a person has solved one, the message must name the next. */
+/** Problems that can have several causes at once. After a person has removed one cause, the message must name the next cause. */
 export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
   'Duplicate',
   'InvalidSpec',
@@ -35,7 +35,7 @@ export type Outcome =
   /** The timeline was deleted, and its object is about to be removed. */
   | { readonly kind: 'Deleting' }
   | Extract<Plan, { kind: 'Settled' | 'Propose' }>
-  /** `isPlanned`: all that it waits for is a safekeeper that is being restarted on purpose. */
+  /** `isPlanned` means that the timeline waits only for a safekeeper that is being restarted on purpose. */
   | (Omit<Extract<Plan, { kind: 'Wait' }>, 'stalled'> & {
       readonly stalled: Reason | undefined;
       readonly isPlanned?: boolean;
@@ -44,7 +44,7 @@ export type Outcome =
   /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
   | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean; readonly repairCause?: RepairCause })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
-  /** It cannot go on under its id, and was given up. */
+  /** The timeline cannot go on under its id, and was given up. */
   | { readonly kind: 'Retired'; readonly message: string }
   | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
   | {
@@ -55,7 +55,7 @@ export type Outcome =
       readonly cause?: PlanCause;
     };
 
-/** The event for people when the outcome changes. */
+/** The Kubernetes event that is published when a timeline's outcome changes. */
 export interface OutcomeEvent {
   readonly type: 'Normal' | 'Warning';
   readonly reason: Reason;
@@ -70,7 +70,7 @@ export interface OutcomeContext {
   readonly paused: string | undefined;
 }
 
-/** Content of Ready, Reconciling and Stalled, for a timeline or a cluster. Undefined means False. */
+/** Content of Ready, Reconciling and Stalled, for a timeline or a cluster. A condition whose reason is undefined is False. */
 export interface Verdict {
   readonly ready: { readonly status: Condition['status']; readonly reason: Reason };
   readonly reconciling: Reason | undefined;
@@ -83,7 +83,7 @@ interface OutcomeVerdict extends Verdict {
   readonly event: Reason | undefined;
 }
 
-/** The event of each wait. A failure has an event of its own. */
+/** The Kubernetes event for each reason to wait. `RetryBackoff` has none, because the failed attempt has already caused one. */
 const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
   GracePeriod: 'ReplicaLost',
   WaitingForWitnesses: 'ReplicaUnreachable',
@@ -105,8 +105,8 @@ export function conditionsOf(outcome: Outcome, context: OutcomeContext): Conditi
 }
 
 /**
- * Always all four conditions in the same order. Reconciling and Stalled are True in abnormal states, as kstatus
- * expects. While paused, Ready shows what was observed, and the other two are False.
+ * Returns Ready, Reconciling, Stalled and Paused, always in this order. Reconciling and Stalled are True in abnormal states, as
+ * kstatus expects. While recovery is paused, Ready shows what was observed, and Reconciling and Stalled are False.
  */
 export function conditionsOfVerdict(
   { ready, reconciling, stalled, message }: Verdict,
@@ -139,7 +139,7 @@ export function pauseEventOf(paused: string | undefined, wasPaused: boolean): Ou
   return wasPaused ? { type: 'Normal', reason: 'Resumed', message: REASONS.Resumed } : undefined;
 }
 
-/** The most relevant reason: of a problem, otherwise of current work, otherwise of the state. */
+/** The most relevant reason: that of Stalled if it is True, otherwise that of Reconciling if it is True, otherwise that of Ready. */
 export function leadingReason(
   conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[] = [],
 ): string | undefined {
@@ -148,7 +148,7 @@ export function leadingReason(
   return (busy ?? find('Ready'))?.reason;
 }
 
-/** `Pulling`, or `ReplicaLost,Paused` like the status of nodes in kubectl. */
+/** The timeline's state in one word, such as `Pulling`. A pause is appended with a comma: `ReplicaLost,Paused`. */
 export function stateOf(conditions: Parameters<typeof leadingReason>[0] = []): string | undefined {
   const isPaused = conditions.some(({ type, status }) => type === 'Paused' && status === 'True');
   const reason = leadingReason(conditions);
@@ -166,7 +166,7 @@ export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'member
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
 }
 
-/** `?/3` while a problem prevents reading the replicas, because the earlier number may be outdated. */
+/** The redundancy to show when the replicas were not read: the earlier value, or `?/3` if a problem prevents reading them. */
 export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;
 }

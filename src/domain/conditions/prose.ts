@@ -5,7 +5,7 @@ export type Prose = string | readonly Phrase[];
 
 type Phrase = string | Action | Marked;
 
-/** A link into the manual, or else code. */
+/** A link into the manual if it has `href`, and otherwise text that is shown as code. */
 interface Marked {
   readonly text: string;
   readonly href?: string;

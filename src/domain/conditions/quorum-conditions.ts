@@ -5,7 +5,7 @@ import { type Condition, REASONS } from './reasons.ts';
 import { isQuorumLost, witnessesOf } from '../recovery/recovery-intent.ts';
 import { mayServe, type Replica } from '../replicas/replica-state.ts';
 
-// Two questions about a majority: whether acknowledged commits may be lost, and whether new ones succeed.
+// The conditions QuorumIntact (are all acknowledged commits still there?) and Available (can new commits succeed?).
 
 interface Judged {
   readonly members: Members | undefined;
@@ -40,7 +40,10 @@ export const COMMITS_WAITING: Condition = {
   message: REASONS.CommitsWaiting,
 };
 
-/** Judged by the replicas, because a forced recovery continues while the quorum is lost. Deleted replicas are no loss. */
+/**
+ * The condition QuorumIntact. It is derived from the replicas and not from the plan, because a forced recovery runs even while
+ * the quorum is lost. The replicas of a deleted timeline do not count as lost.
+ */
 export function quorumIntact({ members, replicas }: Judged): Condition {
   if (members === undefined) return QUORUM_UNKNOWN;
   if (findDeleted(members, replicas) === undefined && isQuorumLost(members, replicas)) {

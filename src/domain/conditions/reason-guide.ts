@@ -36,14 +36,14 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   GracePeriod: { todo: undefined },
   WaitingForWitnesses: {
     todo: 'Bring back the members that the message names.',
-    more: 'Without them the copy might lack acknowledged commits.',
+    more: 'Without those members, the copy might lack acknowledged commits.',
   },
   WaitingForCompute: {
     todo: prose`Do nothing, unless ${code('spec.recovery.fencing')} is Never. In that case stop the compute for a moment, or set the field to Always, which allows a restart of the compute's walproposer.`,
   },
   ReplicaDetached: {
     todo: 'If a pod has just returned, wait a minute: computes may have cached its old address.',
-    more: prose`If this state lasts, check that ${code('neon.safekeepers')} of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.`,
+    more: prose`If this state lasts, check that ${code('neon.safekeepers')} of each compute names this safekeeper, and that the computes can reach its WAL port. Until this safekeeper has caught up, no other safekeeper may stop.`,
   },
   Repairing: {
     todo: 'Nothing.',
@@ -66,7 +66,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   RetryBackoff: { todo: 'Do nothing yet. The message has the error of the last attempt.' },
   CommitsWaiting: {
     todo: prose`Do nothing while Stalled is False. After the grace period the operator restores this timeline first, ignoring ${code('spec.recovery.maxRate')}.`,
-    more: 'Otherwise remove the cause that the condition Stalled names. Then find out why the other member lags: its disk, or its connection to the compute.',
+    more: 'If the condition Stalled is True, remove the cause that it names. Then find out why the other member lags: its disk, or its connection to the compute.',
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
@@ -100,7 +100,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Retired: {
     todo: 'Start no compute on this timeline.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: except for a lost branch, nothing else stores that the timeline is retired.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: only this object stores that the timeline is retired, unless the timeline is a branch whose branch point was lost.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
@@ -116,11 +116,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a healthy member’s file or an earlier version.',
+    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
   },
   ReplicaCorrupt: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
+    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the cause is only an interrupted copy, the safekeeper loads the replica at its next start.',
   },
   GenerationConflict: {
     todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
@@ -153,15 +153,15 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   TimelineNotFound: {
     todo: prose`Compare ${code('spec.tenantId')} and ${code('spec.timelineId')} with what was meant.`,
-    more: 'They cannot be changed: delete the object and create it again.',
+    more: 'The ids cannot be changed. If one is wrong, delete the object and create it again.',
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: prose`If it is gone for good, ${link('replace it', '../guides/replacing.md')} then. Name other members in ${code('spec.members')} only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.`,
+    more: prose`If that safekeeper is gone for good, ${link('replace it', '../guides/replacing.md')} after you have added it. Name other members in ${code('spec.members')} only if the compute uses them already. Otherwise the safekeeper that you leave out could have commits that the named members lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
-    more: 'The message names the addresses that respond with the same one.',
+    more: 'The message names the addresses that respond with the same id.',
   },
   CredentialsInvalid: {
     todo: 'Correct the Secret or ConfigMap that the message names; it is read again within 10 s.',
@@ -169,7 +169,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   StormBrake: {
     todo: 'Before anything is copied, find out why several disks were lost at once: a wrong volume, a restored backup, a network that hides safekeepers.',
-    more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead, which the brake does not hold back.`,
+    more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, raise ${code('spec.recovery.maxLost')}, which lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead, which the brake does not hold back.`,
   },
   DefinitionsOutdated: {
     todo: prose`Apply the CRDs (${code('crds/')}) of the same release as the operator.`,
@@ -177,7 +177,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   BeingDeleted: {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
-    more: 'Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
+    more: 'While a SafekeeperTimeline is being deleted, its timeline is still healed. While a SafekeeperCluster is being deleted, nothing is restored in that cluster. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: the leftover replicas only take disk space.',
@@ -185,19 +185,19 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
-    more: 'The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead.',
+    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead.',
   },
   ReplicaRecreated: {
     todo: prose`Give the pods ${code('restore')} with ${{ kind: 'Check' }}, so that the next lost disk is refilled before its safekeeper starts.`,
     more: 'If no compute was started meanwhile, no commit is lost.',
   },
   ReplicaSealed: {
-    todo: prose`If its message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
+    todo: prose`If the timeline’s message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
     more: prose`With ${code('protection.injectRestore')} the operator restarts the pod, unless the message says that it does not.`,
   },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then.',
-    more: 'Leave the others alone meanwhile, because every commit needs them.',
+    more: 'Leave the other safekeepers alone meanwhile, because every commit needs them.',
   },
   StorageControllerSilent: {
     todo: prose`Compare ${code('spec.storageController.url')} with the address of the storage controller, and check that it runs and that the operator reaches it.`,
@@ -209,7 +209,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   PageserverStuck: {
     todo: 'Read the log of the pageserver.',
-    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode their WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep the data of both, and do not restart the pageserver.',
+    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode their WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the earlier commits, and the safekeepers have the only copy of the later commits. Keep the data of both, and do not restart the pageserver.',
   },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
@@ -239,6 +239,6 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   SafekeeperIdZero: {
     todo: 'Do nothing for now: the timelines are healed like any others.',
-    more: prose`${link('Replace it', '../guides/replacing.md')} by one with another id before you turn membership generations on. Never change the id of a safekeeper.`,
+    more: prose`${link('Replace it', '../guides/replacing.md')} with a safekeeper that has another id, before you turn membership generations on. Never change the id of a safekeeper.`,
   },
 };

@@ -87,7 +87,7 @@ export interface Fork {
   readonly lsn: Lsn;
   readonly own: TermLsn;
   readonly other: TermLsn;
-  /** Set if the same term wrote both logs after the fork: a fingerprint that only the `own` log matches. */
+  /** A fingerprint that only the `own` log matches. It is set only if the same term wrote both logs after the fork. */
   readonly fingerprint?: Fingerprint | undefined;
 }
 
@@ -197,9 +197,9 @@ function beginOf({ termHistory }: Log): Lsn {
 }
 
 /**
- * The log's term history, completed if the replica was made from remote storage, which has no term history. `snapshot`
- * gives such a replica the last writer's term for all its WAL, and the replica has since seen a fence. In that case its
- * earlier terms are taken from `history`.
+ * The log's term history. A replica that was made from remote storage lacks its true one: `snapshot` attributes all its WAL to
+ * the last term that wrote any of it. If the log looks like that, and a fence has raised its term since, its earlier terms are
+ * taken from `history`.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -232,8 +232,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // Before the first entry of `terms`, the writer is unknown. There, a term is known to be wrong only if it is not
-  // older than that entry.
+  // It is unknown which terms wrote the WAL before the first entry of `terms`, except that they are older than that entry. So
+  // only a term that is not older proves a fork there.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

@@ -12,7 +12,7 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * Set once the operator has found that no replica reaches the pageserver's position. It stays set as long as the
+   * The state of things when the operator found that no replica reaches the pageserver's position. It is kept as long as the
    * rescue plan for that loss is stored.
    */
   readonly shortfall?: Shortfall | undefined;

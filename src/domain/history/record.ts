@@ -46,8 +46,8 @@ export interface Baseline extends History {
    */
   readonly replacedEndLsn?: Lsn | undefined;
   /**
-   * Set while two different committed histories follow `endLsn`. Each entry has a history's first term after `endLsn`,
-   * and the end of its commits.
+   * The rival histories, while two different committed histories follow `endLsn`. Each entry has a history's first term after
+   * `endLsn`, and the end of its commits.
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
@@ -62,7 +62,10 @@ export interface Baseline extends History {
   readonly resumedTerm?: Term | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
   readonly owedLsn?: Lsn | undefined;
-  /** Set together with `replacedBytes` or `conflict`, so that a plan can say when the lost commits were made. */
+  /**
+   * The range of the replaced or contested commits. It accompanies `replacedBytes` or `conflict`, so that a plan can say when the
+   * lost commits were made.
+   */
   readonly replacedSpan?: ReplacedSpan | undefined;
 }
 
@@ -115,9 +118,9 @@ export function followPageserver(
 }
 
 /**
- * Whether the pageserver follows the baseline and not this log: a log of the baseline has the pageserver's last commit, which lies after
- * the point where the two diverge. Both logs can have that commit, if a compute was elected again on an old disk and has sent its WAL a
- * second time. Then the later term wins, because the compute can go on only with that.
+ * Whether the pageserver follows the baseline and not this log: a log of the baseline has the pageserver's last commit, which
+ * lies after the point where the two diverge. Both logs can have that commit, if a compute was elected again on an old disk and
+ * has sent its WAL a second time. Then the later term wins, because the compute can go on only in that term.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -130,8 +133,8 @@ function isSuperseded(
 }
 
 /**
- * Adds to the baseline a loss from before it was first stored. If the timeline had begun again by then, only an old
- * disk shows the commits that were replaced. That disk must not be repaired as if it merely lagged.
+ * Adds a loss to the baseline that happened before the operator first stored a baseline. If the timeline had begun again by then,
+ * only an old disk shows the commits that were replaced. That disk must not be repaired as if it merely lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -219,8 +222,8 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // A decision counts only if it gives up the end of a segment, because only whole segments are uploaded. Distrusting
-  // remote storage without need would keep a later rescue from using the WAL there.
+  // A person's decision matters here only if the WAL that it gives up includes the end of a segment, because only whole segments
+  // are uploaded. Distrusting remote storage without need would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||

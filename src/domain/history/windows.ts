@@ -29,9 +29,9 @@ export interface Remembered {
 }
 
 /**
- * The ranges of WAL to hash. One is the range of the baseline's fingerprint, so that no other history can extend the
- * baseline. Another ends at the highest commit, and becomes the next fingerprint. Nothing is hashed while no replica
- * has changed, so an idle timeline costs no request.
+ * The ranges of WAL to hash. One is the range of the baseline's fingerprint: it shows whether a replica has the baseline's
+ * history. Another range ends at the highest commit, and becomes the next fingerprint. Nothing is hashed while no replica has
+ * changed, so an idle timeline costs no request.
  */
 export function windowsToRead(known: Remembered, all: readonly Holder[]): WalWindow[] {
   const { awaited } = known;
@@ -81,9 +81,9 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether differing bytes count as damage, and not as a second history, when no checksum can be read. They do if two
- * other replicas agree with each other, and this replica had commits of that term at an earlier read. A second history
- * in one term could only arise if a majority had lost its votes.
+ * Whether a replica's differing bytes count as damage, and not as a second history. This is asked when the WAL's checksums cannot
+ * be read. The bytes count as damage if two other replicas agree with each other, and this replica had commits of that term at an
+ * earlier read. A second history in one term could only arise if a majority had lost its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>

@@ -50,8 +50,8 @@ export function findRepairs(
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
-  // If two safekeepers have bad replicas, each is needed until the other is repaired. To break that deadlock, one
-  // restart may pause commits.
+  // If two safekeepers have bad replicas of different timelines, neither may stop until the other is repaired. To break that
+  // deadlock, one restart may pause commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
@@ -95,9 +95,9 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's rescue cannot go on unless `id` is restarted. There are two such cases. The rescue has given
- * up another member, which could otherwise keep commits going during the restart. Or the restart creates a seed (a new
- * replica without WAL), which never replaces later WAL.
+ * Whether the timeline's rescue cannot go on unless `id` is restarted. That is so in two cases. First, the rescue has given up
+ * another member, so no spare member can keep commits going during the restart. Second, the restart creates a seed (a new replica
+ * without WAL), which never replaces later WAL.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
@@ -133,8 +133,8 @@ function awaitsDecision(
 }
 
 /**
- * Whether `id` has the only hollow replica of a timeline without a quorum. Its restart is safe, because that takes away
- * the only vote that could lose commits.
+ * Whether `id` has the only hollow replica of a timeline without a quorum. Restarting `id` is then safe: only the hollow
+ * replica's vote could lose commits, and it cannot vote while it is stopped.
  */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,

@@ -64,13 +64,12 @@ export interface TimelineVerdict {
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
   /**
-   * Set if the timeline is a branch, and a rescue of its ancestor has given up the WAL at the branch point. It is that
-   * rescue's id.
+   * The id of the rescue that gave up the WAL at this timeline's branch point, if the timeline is such a branch.
    */
   readonly lostWith?: string | undefined;
-  /** Set during a rescue. `Preparing` means that the rescue will soon need a pod's restart. */
+  /** The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
-  /** Set while the command `rescue` could begin a rescue. */
+  /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
   /** The members with the WAL that a rescue would keep, or else the most advanced members. Their replicas may be hollow. */
   readonly survivors?: readonly number[] | undefined;

@@ -29,10 +29,9 @@ export interface Grace {
 }
 
 /**
- * Recognizes a timeline that only seems to have lost its quorum, because it was never seen on the safekeepers that lack
- * it: its id may be wrong, or it is just being created. Returns the outcome to report instead, or undefined for a real
- * loss. `isNamed` says that the storage controller or a pageserver lists the timeline, and `wasListed` that a
- * safekeeper once did.
+ * Recognizes a timeline that only seems to have lost its quorum, because it was never seen on the safekeepers that lack it: its
+ * id may be wrong, or it is just being created. Returns the outcome to report instead, or undefined for a real loss. `isNamed`
+ * says that the storage controller or a pageserver lists the timeline. `wasListed` says that a safekeeper once listed it.
  */
 export function judgeNeverComplete(
   { reason }: Blocked,
@@ -109,7 +108,7 @@ export interface DeletionQuery {
    * it manages: a timeline that is missing from its lists is not necessarily deleted.
    */
   readonly holder: SafekeeperId | undefined;
-  /** Responses from before this time do not count. */
+  /** The storage controller's responses from before this time do not count. */
   readonly sinceMs: number;
 }
 

@@ -62,8 +62,8 @@ export function withTombstones(
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
-  // A member's response "deleted" can stem from an earlier exclusion only if no other member responds the same. At the
-  // first read of a timeline this cannot be judged, because its earlier members are unknown.
+  // A member may respond "deleted" merely because it was once excluded. That is assumed only if no other member responds
+  // "deleted". At the first read of a timeline this cannot be judged, because its earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isMember(newest, id)).length === 1;

@@ -24,9 +24,9 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
 }
 
 /**
- * Checks `spec.members`. A timeline has an odd number of members, so a list of even length lacks one. That mistake is
- * easy to make, by naming only the safekeepers that still have the timeline. The timeline would then count as complete,
- * and a copy would be made with too few witnesses.
+ * Checks `spec.members`. A timeline has an odd number of members, so a list of even length lacks a member. That mistake is easy
+ * to make, by naming only the safekeepers that still have the timeline. The timeline would then count as complete, and a copy
+ * would be made with too few witnesses.
  */
 function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
   const members = plainMembers(declared);

@@ -24,7 +24,8 @@ export function knownMembers(
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  // `isReported` is not required here, because a peer that is being restored lists timelines without reporting on them.
+  // `isReported` is not required here: a peer whose disk is being refilled lists its timelines, but does not report their
+  // activity.
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;

@@ -17,8 +17,8 @@ export interface MemberSources {
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
-   * Set while a rescue replaces all replicas, which also removes the configuration that named the members. `lastKnown`
-   * is then used even though replicas respond.
+   * Whether a rescue is replacing all replicas, which also removes the configuration that named the members. `lastKnown` is then
+   * used even though replicas respond.
    */
   readonly isReseeded?: boolean;
   /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
@@ -73,6 +73,6 @@ export type MemberResolution =
       readonly kind: 'MembersUnknown';
       readonly message: string;
       readonly remedy?: Remedy;
-      /** A safekeeper that is not named as a member, has no compute, and has later WAL than all that are. */
+      /** A safekeeper without a compute that is not named as a member, but has later WAL than all named members. */
       readonly ahead?: SafekeeperId | undefined;
     };

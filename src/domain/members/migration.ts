@@ -8,7 +8,7 @@ import type { Replacements } from './replacement.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * The most migrations that run at once. With a dead member each takes the storage controller 8 to 15 s, most of it
+ * The most migrations that run at once. If a member is dead, each migration takes the storage controller 8 to 15 s, most of it
  * waiting. When many begin together, the controller's database refuses some of them.
  */
 export const MIGRATIONS_MAX = 8;
@@ -56,7 +56,7 @@ export interface MigrationInput {
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /**
-   * Whether so few of the new members have the timeline that a recovery could not restore a lost replica among them.
+   * Whether the new set of members has too few witnesses for a recovery to restore a lost replica in that set.
    */
   readonly isStuck: boolean;
   /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
@@ -116,8 +116,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
 }
 
 /**
- * Members of `target` whose WAL has to grow before the storage controller can finish, because it waits until a majority
- * has the most advanced log. Empty while a compute is connected, because that compute sends them the missing WAL.
+ * Members of `target` whose WAL has to grow before the storage controller can finish, because the controller waits until a
+ * majority has the most advanced log. Empty while a compute is connected, because that compute sends them the missing WAL.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

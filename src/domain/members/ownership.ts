@@ -12,8 +12,8 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 // missing.
 
 /**
- * Plans a request to the storage controller. It comes after all other checks, because each request costs a database
- * query.
+ * Plans to ask the storage controller whether the lost replica should exist. This comes after all other checks, because each
+ * request costs a database query.
  */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
   if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;

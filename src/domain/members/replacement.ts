@@ -47,12 +47,12 @@ export function findTakenPlace(
   );
   if (taker === undefined) return undefined;
   const members = lastKnown.map((id) => replacements.get(id) ?? id).join(', ');
-  return `Safekeeper ${taker} took the place of a replaced one before spec.replace was changed, and computes may use it. Set spec.members to [${members}].`;
+  return `Safekeeper ${taker} took the place of a replaced safekeeper before spec.replace was changed, and computes may use it. Set spec.members to [${members}].`;
 }
 
 /**
- * Substitutes each replaced safekeeper by its successor, in all evidence for the members. Returns a message instead if
- * that would leave the timeline with fewer members.
+ * Puts each successor in the place of the safekeeper that it replaces, in all evidence for the members. Returns a message instead
+ * if that would leave the timeline with fewer members.
  */
 export function replaceMembers<Some extends Sources>(
   observation: Observation,

@@ -6,7 +6,7 @@ import type { Advice } from '../advice.ts';
 export type AccessCause =
   | {
       readonly kind: 'IdConflict';
-      /** Set if the safekeeper's previous process may still be running, at the address of its previous pod. */
+      /** Whether the safekeeper's previous process may still be running, at the address of its previous pod. */
       readonly hasFormerProcess: boolean;
       /** Whether `spec.safekeepers` names the safekeepers. Otherwise they are found by their pods. */
       readonly isListed: boolean;

@@ -10,7 +10,7 @@ type Ids = readonly SafekeeperId[];
 
 /** The details that the advice needs, for each kind of cause. */
 interface Causes {
-  /** `members` is set if `restore` cannot find them out. */
+  /** `members` is set if `restore` cannot find out the timeline's members by itself. */
   BadReplica: {
     readonly id: SafekeeperId;
     readonly members: Ids | undefined;
@@ -36,7 +36,7 @@ interface Causes {
   MembersDiffer: { readonly declaredIn: string; readonly members: Ids };
   /** The storage controller has other members than the timeline's configuration. */
   ConfigurationDiffers: object;
-  /** A safekeeper that `spec.members` does not name has later WAL than all that it names. */
+  /** A safekeeper that is not in `spec.members` has later WAL than all safekeepers that are. */
   OutsiderAhead: { readonly id: SafekeeperId };
   DeletedAtController: object;
   PartlyDeleted: { readonly left: Ids };
@@ -89,7 +89,9 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   Sealed: ({ id }) => ({ text: `Restart safekeeper ${id} with restore` }),
   Stuck: ({ id, hasCompute }) => ({
     text: `Check the safekeeper's log and disk, and restart safekeeper ${id}`,
-    note: hasCompute ? undefined : 'If no compute connects then, check that neon.safekeepers names it.',
+    note: hasCompute
+      ? undefined
+      : 'If no compute connects after the restart, check that neon.safekeepers names this safekeeper.',
   }),
   ChangeUnfinished: ({ target }) =>
     target === undefined
@@ -128,7 +130,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     action: { kind: 'AnnotateTimeline', ...keep },
   }),
   ClusterGone: ({ selector }) => ({
-    text: 'Deleting the objects deletes no timeline',
+    text: 'This command deletes those objects, but no timeline',
     action: { kind: 'DeleteObjects', selector },
   }),
 };

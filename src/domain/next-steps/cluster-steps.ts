@@ -7,7 +7,7 @@ import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
 import { type Alternative, isAlternative, marked, type Way } from './way.ts';
 
-// The table that says what a person should do about a cluster: for its message, the plugin and the page.
+// The table that says what a person should do about a cluster: the cluster's message, the plugin and the status page all use it.
 
 /** Advice that a status has stored, such as the result of timeline-steps.ts. */
 export interface Quote {
@@ -18,7 +18,10 @@ export interface Quote {
 
 /** The details that the advice needs, for each kind of cause. `who` names timelines. */
 interface Causes {
-  /** `webhook` is the configuration that may hold pods and drains back. `retry` is an annotation that wakes workloads. */
+  /**
+   * `webhook` is the configuration that may hold pods and drains back. `retry` is an annotation that makes workloads try again to
+   * create their pods.
+   */
   NoOperator: {
     readonly webhook: string | undefined;
     readonly retry: { readonly key: string; readonly value: string };
@@ -28,7 +31,7 @@ interface Causes {
   /** The obstacle to a rescue that is under way, and that has all the safekeepers that it needs. */
   RescueStalled: Quote;
   NodeDown: { readonly outage: NodeOutage };
-  /** `pods` is empty unless all are known. */
+  /** `pods` is empty unless the pod of every safekeeper in `ids` is known. */
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
   Unlisted: { readonly id: number };
   PodUnknown: Quote;
@@ -79,7 +82,7 @@ interface Causes {
 
 export type CauseKind = keyof Causes;
 
-/** `about` is the caller's handle for the timelines that the cause concerns. Its steps carry it, too. */
+/** `about` is any value by which the caller identifies the timelines that the cause concerns. It is copied into the cause's steps. */
 export type Cause<About = never> = {
   [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
 }[CauseKind];
@@ -89,7 +92,7 @@ type Quoting<Base> = Base & Pick<Quote, 'command'>;
 export type Step<About, Base = Advice> = Quoting<Base> & { readonly about?: About | undefined };
 
 export interface NextSteps<About> {
-  /** What must not be done meanwhile. */
+  /** What a person must not do while the problem lasts. */
   readonly caution: Advice | undefined;
   /** Undefined if there is nothing to do. */
   readonly recommended: Step<About> | undefined;
@@ -106,8 +109,8 @@ function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
 }
 
 /**
- * The rows, in the order of their steps: what brings a disk back, then what goes on without it, then the rest. A row
- * that gives something up returns an {@link Alternative}.
+ * One row for each kind of cause, in the order in which the steps are shown: first steps that bring a disk back, then steps that
+ * go on without that disk, then all others. A row that gives something up returns an {@link Alternative}.
  */
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   NoOperator: ({ webhook, retry }) => {
@@ -130,7 +133,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     return [look, uninstall];
   },
   NoAccess: ({ problem }) => [restoreAccess(problem)],
-  // A pod that is gone cannot be described, so the command lists the refusals.
+  // `kubectl describe` cannot show a pod that is gone, so the command lists the events that say why new pods are refused.
   NoPods: ({ wereSeen }) => [
     {
       text: wereSeen
@@ -182,7 +185,9 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
           },
         ],
   RescueBlocked: quote,
-  RescuesBlocked: () => [{ text: 'Some rescues are blocked, and', action: { kind: 'Status' }, rest: ' says by what' }],
+  RescuesBlocked: () => [
+    { text: 'Some rescues are blocked, and', action: { kind: 'Status' }, rest: ' says what blocks them' },
+  ],
   RestoreWaits: ({ ids, pod }) => [
     {
       text: `The log of restore says what ${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for`,
@@ -231,13 +236,13 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   TimelinePaused: ({ who, count }) => [
     {
-      text: `Resume the recovery of ${who}${count === 1 ? '' : ', each like this one'}`,
+      text: `Resume the recovery of ${who}${count === 1 ? '' : ', with a command like this for each timeline'}`,
       action: { kind: 'Resume', of: 'Timeline' },
     },
   ],
   ComputesNeedList: ({ count }) => [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected with it`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected using that value`,
     },
   ],
   Notice: quote,

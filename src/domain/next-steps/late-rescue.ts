@@ -20,7 +20,7 @@ export interface LateRescue {
   readonly failure?: { readonly reason: string; readonly message: string } | undefined;
 }
 
-/** What the operator knows of the branch in which the timeline could go on. */
+/** The last resort if a rescue fails: a new branch from what the pageserver has, or first the pageserver's address. */
 export type LastResort =
   | { readonly kind: 'Branch'; readonly lsn: Lsn; readonly request: Action }
   | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean };
@@ -70,8 +70,8 @@ export function giveUpRescue(resort: LastResort): Alternative {
 }
 
 /**
- * The command that sets `spec.pageservers`. With a storage controller it needs no address, because the controller knows
- * them.
+ * The command that sets `spec.pageservers`. With a storage controller it needs no address, because the controller knows the
+ * pageservers' addresses.
  */
 export function namePageserver(hasController: boolean): Action {
   return { kind: 'SetCluster', spec: { pageservers: hasController ? {} : { urls: [UNKNOWN_PAGESERVER] } } };

@@ -24,8 +24,8 @@ export const RESCUE_TERMS = {
 } as const;
 
 /**
- * Advises the rescue if the command would begin it as it is planned, and otherwise the command that shows what the plan
- * needs.
+ * Advises `rescue` if its plan can be accepted without further options. Otherwise advises `rescue --dry-run`, which shows what
+ * the plan needs.
  */
 export function offerRescue(
   isRescuable: boolean,

@@ -3,8 +3,8 @@ import type { Advice } from '../advice.ts';
 import type { Way } from './way.ts';
 
 /**
- * How long a node may take to reboot. Giving up its volume is not offered earlier. Kubernetes waits as long before it
- * evicts pods.
+ * How long a node may take to reboot. Until this time has passed, nobody is advised to give up the node's volume. Kubernetes
+ * waits equally long before it evicts pods.
  */
 export const REBOOT_MS = 5 * 60_000;
 
@@ -46,7 +46,7 @@ export function mayReboot(
   return isDown && nowMs - Date.parse(since) < REBOOT_MS;
 }
 
-/** What happens without a person; undefined if the outage needs one. */
+/** Says how the outage will end by itself. Undefined if a person has to act. */
 export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): string | undefined {
   if (remedy !== 'Wait' || signOfLife !== undefined) return undefined;
   return newDiskAt === undefined
@@ -83,8 +83,8 @@ function bringBack(group: readonly NodeOutage[]): Advice {
 function otherHarmlessStep(outage: NodeOutage): Advice {
   const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
   const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
-  // Do not advise switching several nodes off, because that could stop a majority of the safekeepers. The status has
-  // each sign of life.
+  // Do not advise switching several nodes off, because that could stop a majority of the safekeepers. With several safekeepers,
+  // the signs of life are left out here; the status lists them.
   if (signOfLife !== undefined)
     return {
       text:
@@ -93,14 +93,16 @@ function otherHarmlessStep(outage: NodeOutage): Advice {
           : `The safekeepers still run there. Reconnect ${theNodes}`,
     };
   if (remedy === 'AddNode')
-    return { text: 'The new pod fits no node without another safekeeper. Add a node, unless an autoscaler does' };
+    return {
+      text: 'The new pod needs a node that has no other safekeeper, and no such node can take it. Add a node, unless an autoscaler does',
+    };
   if (remedy === 'RemoveFinalizer')
     return {
       text: `The volume is not replaced: ${heldBy}. Start the controller that owns that finalizer, or remove the finalizer`,
     };
   const note = whyNoNewVolume(outage);
   return outage.isBack
-    ? { text: "Correct what the pod's events name", note }
+    ? { text: "Read the pod's events, and correct the problem that they name", note }
     : { text: `Uncordon ${theNodes}`, action: { kind: 'Uncordon', nodes }, note };
 }
 

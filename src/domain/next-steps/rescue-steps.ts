@@ -48,7 +48,10 @@ interface Causes {
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
     readonly mayInjectRestore: boolean;
   };
-  /** The rescue is to end, and has left a tombstone. `goOn` is set if a person has cancelled it. */
+  /**
+   * The rescue is being abandoned, but has left a tombstone on safekeeper `id`. If a person has cancelled the rescue, `goOn` is
+   * the annotation that resumes it.
+   */
   Tombstone: { readonly id: SafekeeperId; readonly restart: PodRestart | undefined; readonly goOn: Order | undefined };
   /** `failure` is undefined if `restore` has no access to remote storage. */
   StorageUnread: { readonly id: SafekeeperId; readonly failure: string | undefined; readonly skip: Order };
@@ -126,7 +129,8 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   BranchPointLost: () => ({ problem: BRANCH_POINT_LOST }),
   SealInTheWay: ({ id, lift, waitingCompute }) => {
-    // Removing the replica that such a compute creates would take a restart, which brings back the seals of all timelines.
+    // A waiting compute must stop first, or it creates an empty replica. Removing that replica would take a restart of the pod,
+    // in which `restore` would seal all timelines again.
     const first =
       waitingCompute === undefined
         ? ''

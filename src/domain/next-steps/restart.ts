@@ -20,15 +20,16 @@ export interface PodStop {
   readonly refusals: readonly Refusal[];
 }
 
-/** What is known about restarting it. */
+/** What is known about restarting a safekeeper's pod. */
 export interface PodRestart extends PodStop {
   /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
-  /** Set if its restart waits for another timeline in trouble, and no other pod may be restarted either. */
+  /** Set if the pod's restart waits for another timeline in trouble, and no other pod may be restarted either. */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * Set if deleting the pod has long been refused because that would delete its data, but stopping only its container
-   * for a moment is allowed. `WithoutComputes`: only once no timeline that lacks a replica has a compute.
+   * When a person may stop only the safekeeper's container for a moment. It is set only if the pod's deletion has long been
+   * refused, because the pod's data would be deleted too. `WithoutComputes` means: only after the computes of all timelines that
+   * lack a replica are stopped.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
@@ -43,7 +44,7 @@ export interface Deadlock {
   readonly refusalOfAll: Refusal | undefined;
 }
 
-/** The way out of restarts that wait for each other. Undefined while something that ends by itself prevents it. */
+/** The way out of restarts that wait for each other. Undefined while a temporary obstacle prevents restarting all pods. */
 export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   if (refusalOfAll === undefined)
     return {
@@ -71,7 +72,7 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
 export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {
   const first =
     mayStopInPlace === 'WithoutComputes'
-      ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those have all replicas again.'
+      ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'
       : `So stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause during the next step.`;
   return {
     text:

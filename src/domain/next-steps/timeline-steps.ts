@@ -38,7 +38,7 @@ export type SettingOwner = 'Cluster' | 'Timeline';
 /** All that the next step of a timeline depends on. */
 export interface TimelineTrouble {
   readonly reason: Reason;
-  /** Set if the operator waits, and waiting alone no longer helps. */
+  /** The reason why the operator's wait no longer helps, if a person has to act. */
   readonly stalled?: Reason | undefined;
   readonly remedy?: Remedy | undefined;
   readonly cause?: PlanCause | undefined;
@@ -46,9 +46,9 @@ export interface TimelineTrouble {
   /** What is known about restarting the safekeeper in `repair`. Undefined if safekeepers do not run in pods. */
   readonly restart?: PodRestart | undefined;
   readonly hasObject: boolean;
-  /** Whether `rescue` would begin its plan as it is. */
+  /** Whether the command `rescue` would accept the plan without further options. */
   readonly isRescuable?: boolean;
-  /** Set while fencing is `Never`. */
+  /** Whether `spec.recovery.fencing` is `Never`. */
   readonly forbidsFence?: boolean;
   readonly owners?: Readonly<Record<'mode' | 'fencing', SettingOwner>>;
   /**
@@ -59,11 +59,14 @@ export interface TimelineTrouble {
   /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   readonly witnesses?: readonly SafekeeperId[];
-  /** Set if its rescue is stalled, and may be given up. */
+  /** The way out if the timeline's rescue is stalled and may be given up. */
   readonly lastResort?: LastResort | undefined;
 }
 
-/** `Nothing` ends the search: the operator does the work. Undefined and false leave the answer to the next row. */
+/**
+ * A row returns the advice, or `Nothing` if the operator does the work itself. If it returns undefined or false, the next row is
+ * asked.
+ */
 type Row = (trouble: TimelineTrouble) => Advice | 'Nothing' | false | undefined;
 
 /** The advice when the brake is on because of lost replicas, and not because of unreachable safekeepers. */
@@ -135,7 +138,7 @@ const NEED_OBJECT: ReadonlySet<Action['kind'] | undefined> = new Set([
 export interface NextStep {
   /** The row that has decided. */
   readonly row?: TimelineRow;
-  /** Absent if there is nothing to do, or if the message has said it. */
+  /** Absent if there is nothing to do, or if the timeline's message already says what to do. */
   readonly advice?: Advice;
   /** The way out if that step is impossible, or does not help. */
   readonly alternative?: Alternative | undefined;
@@ -170,7 +173,10 @@ function byHand(cause: PlanCause | undefined): Advice | undefined {
   return cause === undefined || isLostQuorum(cause) ? undefined : workFor(cause);
 }
 
-/** The harmless step and the rescue are one piece of advice, because automation finds the rescue in `status.advice.command`. */
+/**
+ * The advice after a lost quorum. It joins the harmless step and the rescue in one text, because users' scripts expect the
+ * rescue's command in `status.advice.command`.
+ */
 function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice {
   const [lead, { text, action }] =
     kind === 'TwoHistories'

@@ -6,7 +6,7 @@ export interface Alternative extends Advice {
   readonly onlyIf: string;
   /** Completes "Its price:". */
   readonly price: string;
-  /** A second command that belongs to it. */
+  /** A second step, to be taken after this alternative. */
   readonly sequel?: Advice;
 }
 

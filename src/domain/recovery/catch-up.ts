@@ -24,7 +24,7 @@ const PACE_KNOWN_MS = 2_000;
 export interface Lag {
   /** A majority has the WAL up to here. */
   readonly reachedLsn: Lsn;
-  /** The most advanced witness has it up to here. */
+  /** The most advanced witness has the WAL up to here. */
   readonly endLsn: Lsn;
 }
 
@@ -54,9 +54,9 @@ export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
 }
 
 /**
- * Whether the fence is still delayed. It is until the lagging witness has all WAL of the `previous` read, because only
- * then are the waiting commits acknowledged. The delay ends early if that witness, at its speed since the `first` read,
- * would need more than 15 s in all.
+ * Whether the fence is still delayed. The delay lasts until the lagging witness has all WAL of the `previous` read, because only
+ * then are the waiting commits acknowledged. The delay ends early if that witness, at its speed since the `first` read, would
+ * need more than 15 s in all.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

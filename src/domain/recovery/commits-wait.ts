@@ -8,7 +8,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
  * Whether a compute's commits wait for a recovery: a replica is lost, and the members that keep up with the compute are no
  * majority. It decides how urgent a recovery is, never whether it is safe.
  *
- * `committedBefore` must have been read before the replicas, or those of a busy timeline would seem to lag.
+ * `committedBefore` must have been read before the replicas were. Otherwise the replicas of a busy timeline would seem to lag.
  */
 export function commitsWait({ sets }: Members, replicas: readonly Replica[], committedBefore: Lsn): boolean {
   const witnesses = replicas.filter(isWitness);

@@ -14,7 +14,8 @@ export interface Fence {
   /** Wall time. */
   readonly decidedAtMs: number;
   /**
-   * Members that lacked the timeline when the fence was decided, each with the start of the process that reported it.
+   * Members that lacked the timeline when the fence was decided, each with the start time of the safekeeper process that
+   * responded "not found".
    */
   readonly lost: ReadonlyMap<SafekeeperId, ProcessStart>;
 }
@@ -38,8 +39,8 @@ const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
 
 /**
- * Whether an earlier fence still covers everything that the member may have acknowledged or voted for. It does while
- * the same safekeeper process still lacks the timeline, because nobody can have restored the replica in between.
+ * Whether an earlier fence still covers everything that the member may have acknowledged or voted for. That is so as long as the
+ * same safekeeper process still lacks the timeline, because nobody can have restored the replica in between.
  */
 export function servesFence(
   { lost, decidedAtMs }: Fence,

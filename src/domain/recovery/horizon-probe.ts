@@ -1,13 +1,18 @@
 import { INVALID_LSN, type Lsn, lsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 
-// A probe lowers a replica's peer_horizon_lsn by more than a segment. Two things raise it again (Neon's safekeeper/src):
-// - A message of the storage broker, however old. Under the same lock it saves a control file that is more than a segment
-//   behind (record_safekeeper_info in timeline.rs).
-// - A message of the leader of the replica's term. It changes only the value in memory (handle_append_request in safekeeper.rs).
-// So only that leader can cause a horizon that is back in memory, and still lowered in the control file.
+// A *probe* tests whether a compute is alive. It lowers a replica's peer_horizon_lsn (the *horizon*) by more than a segment, and
+// then watches what raises it again. Two kinds of message do that (see Neon's safekeeper/src):
+// - A message of the storage broker, however old. The safekeeper then also saves its control file, under the same lock, because
+//   the horizon in that file is more than a segment behind (record_safekeeper_info in timeline.rs).
+// - A message of the compute that leads the replica's term. It changes only the value in memory (handle_append_request in
+//   safekeeper.rs).
+// So if the horizon is back in memory, but still lowered in the control file, that compute must have sent a message.
 
-/** WAL records end at multiples of 8, so a horizon with another remainder can carry a mark: probed, or void. */
+/**
+ * WAL records end at multiples of 8, so a real horizon is such a multiple. Other remainders are used as marks: one for a horizon
+ * that a probe has lowered, and one for a void horizon, which is to be ignored.
+ */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
 const VOID_REMAINDER = 2n;
@@ -19,7 +24,10 @@ export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn
   return peerHorizonLsn % 2n === 1n;
 }
 
-/** WAL begins after the header of the second segment, so every horizon that a compute has set can be lowered. */
+/**
+ * Whether the horizon is high enough to be lowered by a probe. Every horizon that a compute has set is, because WAL begins only
+ * after the header of the second segment.
+ */
 export function canBeProbed({ peerHorizonLsn, walSegmentSize }: Horizon): boolean {
   return peerHorizonLsn > BigInt(walSegmentSize) + PROBE_OFFSET;
 }

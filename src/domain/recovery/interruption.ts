@@ -35,12 +35,16 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
     case 'Always':
       return undefined;
     case 'Never':
-      return wait('WaitingForCompute', nowMs + RECHECK_MS, `${what}, so it waits until no compute is connected.`);
+      return wait(
+        'WaitingForCompute',
+        nowMs + RECHECK_MS,
+        `${what}, so the recovery waits until no compute is connected.`,
+      );
     case 'WhenIdle': {
       const graceMs = input.ownRecipient === lost.id ? 0 : gracePeriodOf(input);
       const remainingMs = graceMs + gracePeriodOf(input) - lostForMs(input, lost);
       if (remainingMs <= 0) return undefined;
-      const message = `${what}, so it waits for a moment without a compute, for ${Math.ceil(remainingMs / 1_000)} s at most.`;
+      const message = `${what}, so the recovery waits until no compute is connected, but for ${Math.ceil(remainingMs / 1_000)} s at most.`;
       return wait('WaitingForCompute', nowMs + Math.min(remainingMs, RECHECK_MS), message);
     }
   }

@@ -44,8 +44,7 @@ export interface PlanInput {
   readonly decisions: Decisions;
   readonly failed: FailedAttempts | undefined;
   /**
-   * Members with a seal whose restart would not help, for example because `restore` cannot check that the compute is
-   * alive.
+   * Sealed members that a restart would not help, for example because `restore` cannot check that the compute is alive.
    */
   readonly futileRestarts?: readonly SafekeeperId[];
   /** The last fence, if it is remembered. */
@@ -55,13 +54,13 @@ export interface PlanInput {
    */
   readonly knownTerm: Term;
   /**
-   * Set when a safekeeper restores its own replica while it is not running. Only this one is planned for, and without a
-   * grace period, because nothing can return to a locked data directory.
+   * The stopped safekeeper whose own replica is being restored, if any. The plan then covers only that replica. It has no grace
+   * period, because the data directory is locked, so the lost replica cannot come back by itself.
    */
   readonly ownRecipient: SafekeeperId | undefined;
   /** Selects among equally good donors; see `donorTurn`. */
   readonly donorTurn: number;
-  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/recovery.md). */
+  /** Why the storm brake is on; undefined while it is off ("The storm brake" in docs/internals/recovery.md). */
   readonly brake: string | undefined;
   /** Monotonic time in ms, of the same clock as `memory`. */
   readonly nowMs: number;
@@ -131,8 +130,8 @@ export interface Refill {
    */
   readonly raised: readonly SafekeeperId[];
   /**
-   * Set if the recipient lacks the configuration, once all other members have WAL of a leader that was elected after
-   * the fence.
+   * The configuration and term to give to a recipient that lacks the configuration. It is set only once all other members have
+   * WAL of a leader that was elected after the fence.
    */
   readonly admits: Admission | undefined;
   readonly message: string;
@@ -160,7 +159,7 @@ interface Advised {
   /** The details that the advice needs in addition to the plan's reason. */
   readonly cause?: PlanCause | undefined;
   /**
-   * Set if a restart of this safekeeper ends the cause. For a pod, the restart is advised only if
+   * The safekeeper whose restart would solve the problem, if any. For a pod, the restart is advised only if
    * protection/disruptions/gate.ts allows it.
    */
   readonly restart?: { readonly id: SafekeeperId; readonly needsRestore: boolean };
@@ -179,7 +178,7 @@ export type Plan =
       readonly kind: 'Wait';
       readonly reason: WaitReason;
       readonly ready: Extract<Reason, 'ReplicaLost' | 'ReplicaUnreachable'>;
-      /** Set with the reason when waiting alone no longer helps. */
+      /** Why waiting alone no longer helps; undefined while it still may. */
       readonly stalled:
         | Extract<Reason, 'ReplicaUnreachable' | 'RecoveryKeepsFailing' | 'DonorAtSegmentBoundary' | 'Rescuing'>
         | undefined;
@@ -190,8 +189,8 @@ export type Plan =
       readonly message: string;
     })
   /**
-   * The statuses are not enough: read the disks of these donors, these processes and the recipient's space, and ask the
-   * storage controller whether the timeline belongs there, then plan again.
+   * The replicas' statuses are not enough for a decision. The caller has to check the WAL files of `disks`, read the start times
+   * of `processes` and the recipient's free space, and ask the storage controller if `ownership` is set. Then it plans again.
    */
   | {
       readonly kind: 'Inspect';
@@ -204,8 +203,8 @@ export type Plan =
   | { readonly kind: 'Propose'; readonly proposal: Proposal; readonly message: string }
   | { readonly kind: 'Pull'; readonly intent: RecoveryIntent; readonly approvedBy: string | undefined }
   /**
-   * Raises the members' terms without a copy, or, once that is done, gives the replica its configuration. The compute
-   * then refills the replica.
+   * Raises the members' terms, without a copy. Once the terms are raised, it gives the hollow replica its configuration instead.
+   * The compute then refills the replica.
    */
   | { readonly kind: 'Fence'; readonly refill: Refill }
   | (Advised & {
@@ -238,7 +237,7 @@ export function blocked(
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
   const { reason, cause } = plan;
   if (cause === undefined) return plan.message;
-  // Such callers cannot know what a rescue needs. The command `rescue` says that itself.
+  // A caller without an object cannot know what a rescue needs. So always advise the command `rescue`, which says what it needs.
   const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

@@ -8,7 +8,10 @@ import type { Replica } from '../replicas/replica-state.ts';
 
 const ID_HEX_DIGITS = 12;
 
-/** The id depends on donor, recipient, members, generation and replica states, but not on LSNs, which always move. */
+/**
+ * Makes the proposal for a planned copy. Its id depends on donor, recipient, members, generation and replica states, but not on
+ * LSNs, which always move.
+ */
 export function makeProposal(
   intent: RecoveryIntent,
   replicas: readonly Replica[],

@@ -14,7 +14,7 @@ import { disksLost } from '../next-steps/lost-quorum.ts';
 const COPY_FIRST =
   " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
 
-/** Undefined unless two histories were committed. */
+/** The plan for a timeline in which two different histories were committed; undefined for any other timeline. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
   if (baseline?.conflict === undefined) return undefined;
   const sides = baseline.conflict.map(
@@ -89,15 +89,15 @@ export function planWithoutDonor(
       (mayGrow
         ? 'As long as the WAL of the hollow replicas grows, a compute is refilling them. Wait, and do not restart that compute. '
         : '') +
-        `To do it by hand, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
-        `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
+        `To restore the timeline by hand instead, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+        `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
     problem,
-    `The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
+    `The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept that replica.`,
   );
 }
 

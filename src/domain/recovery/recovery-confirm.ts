@@ -15,7 +15,7 @@ export interface Recheck {
   readonly reads: Observation;
   /** The recipient's process, read after its response. */
   readonly process: ProcessStart | 'NotOffered';
-  /** Monotonic time in ms at which the last member was raised. */
+  /** Monotonic time in ms at which the last member's term was raised. */
   readonly raisedAtMs: number;
   readonly evidence: Pick<Evidence, 'disks'>;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
@@ -58,8 +58,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // A replica that is known to be hollow only from earlier reads gets no configuration either, so its generation stays
-  // lower.
+  // Hollow replicas are never sent the newest configuration, so their lower generation is no obstacle. That includes a replica
+  // that only earlier reads have shown to be hollow.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -106,8 +106,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 }
 
 /**
- * Checks that the restored replica holds what was promised. `donorNow` is the donor's current status, because a new
- * leader may have truncated both meanwhile. Returns what is wrong, or undefined.
+ * Checks that the restored replica has at least the fence's term and the WAL that the donor had at the final read. `donorNow` is
+ * the donor's current status, because a new leader may have truncated both meanwhile. Returns what is wrong, or undefined.
  */
 export function verifyReplica(
   confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,

@@ -21,7 +21,7 @@ export interface RecoveryIntent {
   readonly members: Members;
   /** A new fence, or a remembered one that still covers the recipient. The new replica gets at least its term. */
   readonly fence: Fence;
-  /** Set if an election is running, but has lasted so long that the plan no longer waits for it. */
+  /** Whether an election is running, but has lasted so long that the plan no longer waits for it. */
   readonly duringElection: boolean;
   /** The members whose terms are raised: all that returned a status, whether or not they are witnesses. */
   readonly raised: readonly SafekeeperId[];
@@ -92,8 +92,8 @@ export function membershipToSend(intent: RecoveryIntent): Membership | undefined
 }
 
 /**
- * All witnesses with the most advanced log, sorted by the rest of their position. If a compute is connected, only those
- * that it streams to. Witnesses that would send no WAL are left out if there are others.
+ * All witnesses with the most advanced log, sorted by the rest of their position. If a compute streams to some of them, only
+ * those are returned. Witnesses that would send no WAL are left out if there are others.
  */
 export function possibleDonors(witnesses: readonly Witness[]): Witness[] {
   const best = mostAdvanced(witnesses.map((witness) => ({ ...witness.status, id: witness.id, witness })));
@@ -150,7 +150,7 @@ interface FenceInput {
   readonly wallTimeMs: number;
 }
 
-/** The remembered fence if it still covers this member, otherwise a new one that covers all current losses. */
+/** The remembered fence if it still covers the recipient's loss, otherwise a new fence that covers all current losses. */
 export function chooseFence(
   { fence, evidence, knownTerm, wallTimeMs }: FenceInput,
   replicas: readonly Replica[],
@@ -175,7 +175,7 @@ export function interruptedComputes(fence: Fence, replicas: readonly Witness[]):
   return Math.max(0, ...replicas.filter(isConnected).map(({ status }) => status.computes));
 }
 
-/** Undefined when there is no witness to copy from. */
+/** Plans the copy to `recipient`. Undefined when there is no witness to copy from. */
 export function makeIntent(
   input: FenceInput & { readonly donorTurn: number },
   members: Members,

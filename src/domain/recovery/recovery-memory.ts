@@ -15,7 +15,7 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms since when its WAL has ended there. */
   readonly unmovedSinceMs: number;
-  /** Since when the replica has known a compute in its current term; undefined while it knows none. */
+  /** Since when the replica has reported `hasMetCompute` in its current term; undefined while it does not. */
   readonly metSinceMs: number | undefined;
   /** Since when a probe has been waiting for the compute's next message; undefined without one. */
   readonly probedSinceMs: number | undefined;
@@ -24,8 +24,8 @@ interface Position extends LogPosition {
   /** When the compute first and last answered a probe, since the replica's term or commit_lsn last changed. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /**
-   * Since when its WAL has not grown while others have committed more than a segment past it; undefined if they have
-   * not.
+   * Since when the replica's WAL has stood still, more than a segment behind the other replicas' commits; undefined if it is not
+   * that far behind.
    */
   readonly stuckSinceMs: number | undefined;
 }
@@ -34,7 +34,7 @@ interface Position extends LogPosition {
 export interface RecoveryMemory {
   /** Monotonic time in ms since when each safekeeper has given the same response, compared by `answerKey`. */
   readonly since: ReadonlyMap<SafekeeperId, { readonly key: string; readonly sinceMs: number }>;
-  /** From the last round of reads. */
+  /** Each replica's position at the last round of reads. */
   readonly positions: ReadonlyMap<SafekeeperId, Position>;
   /** The highest commit_lsn of the round before the last one; 0 when there was none. */
   readonly committedBefore: Lsn;

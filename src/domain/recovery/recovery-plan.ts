@@ -71,9 +71,9 @@ export interface Planned {
   readonly donor: SafekeeperId | undefined;
   /** A configuration to deliver now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
-  /** Result of `findOwedLsn`. */
+  /** A known commit that no replica reaches; see `findOwedLsn`. */
   readonly owedLsn?: Lsn | undefined;
-  /** Result of `commitsWait`. */
+  /** Whether a compute's commits wait for the recovery; see `commitsWait`. */
   readonly commitsWait?: boolean;
 }
 
@@ -124,7 +124,8 @@ function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, 
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(baseline, statuses, ingested);
-  // Look for an earlier loss only if the pageserver's position is known. Otherwise no rescue could accept that loss.
+  // Look for an earlier loss only if the pageserver's position is known. Without that position, a person could not accept the
+  // loss by a rescue.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -197,8 +198,8 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
 }
 
 /**
- * Plans the recovery of one lost replica while enough others may be there. The rules come in the order in which people
- * need to know them.
+ * Plans the recovery of one lost replica while enough others may be there. Only the first obstacle is reported, so the obstacles
+ * that matter most to a person are checked first.
  */
 function planLost(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan {
   const obstacle =
@@ -222,13 +223,13 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
   };
 }
 
-/** Undefined unless the replica is sealed. It does not return by itself, so there is no grace period. */
+/** The plan for a sealed replica; undefined for any other. A sealed replica does not return by itself, so there is no grace period. */
 function planRestart(input: PlanInput, lost: Replica, acceptedLoss?: string): Plan | undefined {
   const sealed = planSealed(input, lost, acceptedLoss);
   return sealed === undefined ? undefined : (refusal(input, lost) ?? sealed);
 }
 
-/** Undefined unless a stopped safekeeper can copy its own replica without a fence. */
+/** The plan by which a stopped safekeeper copies its own replica without a fence; undefined if that is not allowed. */
 function planWithoutFence(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const own = replicas.find(({ id, state }) => id === input.ownRecipient && state === 'Lost');
   if (own === undefined) return undefined;

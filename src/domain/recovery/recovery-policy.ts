@@ -27,18 +27,18 @@ const BACKOFF = {
 };
 const REPLAN_MS = 500;
 const PLANS_DISCARDED_MAX = 20;
-/** While commits wait, retry delays shrink to this share, because early retries cannot do more harm than waiting. */
+/** While commits wait, retry delays shrink to this fraction. Commits have stopped already, so an early retry cannot make things worse. */
 const URGENT_BACKOFF_SHARE = 0.01;
 
-/** Wait after this number of failed copies. It doubles each time. */
+/** The delay before the next attempt, after `failedAttempts` failed copies. It doubles with each failure. */
 export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BACKOFF = 'Running'): number {
   const { firstMs, maxMs } = BACKOFF[recipient];
   return Math.min(firstMs * 2 ** Math.max(0, failedAttempts - 1), maxMs);
 }
 
 /**
- * The delay before a stopped safekeeper plans again, after the final read has discarded this many plans. Undefined
- * means to give up.
+ * The delay before a stopped safekeeper plans again, after `discardedCount` plans were dropped because the last read before the
+ * copy no longer supported them. Undefined means to give up.
  */
 export function replanDelayMs(discardedCount: number): number | undefined {
   return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;

@@ -18,8 +18,8 @@ export const RECHECK_MS = 5_000;
 const DISK_RESERVE_FRACTION = 0.1;
 
 /**
- * Applies the witness bound, and by default also waits for every member that has not lost the timeline, up to
- * `unknownTimeout`.
+ * Waits until there are enough witnesses for a safe copy (the witness bound). By default it also waits for all other unreachable
+ * members, but for no longer than `unknownTimeout`.
  */
 export function waitForWitnesses(
   input: PlanInput,
@@ -70,7 +70,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     input.nowMs + remainingMs,
     lost.isAwaited === true
       ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. It is copied when the grace period ends, unless it arrives earlier.`
-      : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
+      : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless the replica comes back before then.`,
   );
 }
 
@@ -96,10 +96,9 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a replica whose log once went back counts as a witness again; Infinity if it does not qualify. It
- * qualifies if it is as good as a new copy: there are enough other witnesses, and its log and its term are as advanced
- * as theirs. It then has to stay so for the grace period. This is the state of a safekeeper that `restore` has refilled
- * while the operator did not see the loss.
+ * Time in ms until a replica whose log once went back counts as a witness again; Infinity if it does not qualify. It qualifies if
+ * it is as good as a new copy: there are enough other witnesses, and its log and its term are as advanced as theirs. It then has
+ * to stay so for the grace period. That happens when `restore` has refilled a safekeeper while the operator did not see the loss.
  */
 export function probationMs(
   input: PlanInput,
@@ -157,7 +156,7 @@ export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost
   if (free >= needed) return undefined;
   return blocked(
     'RecipientDiskFull',
-    `Safekeeper ${lost.id} has ${toMiB(free)} MiB free, but restoring here needs ${toMiB(needed)} MiB including a reserve of 10 %. Free or add disk space.`,
+    `Safekeeper ${lost.id} has ${toMiB(free)} MiB free, but restoring this replica needs ${toMiB(needed)} MiB including a reserve of 10 %. Free or add disk space.`,
   );
 }
 

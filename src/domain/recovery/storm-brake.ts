@@ -7,7 +7,7 @@ export interface LostReplica extends TenantTimelineId {
   readonly sinceMs: number;
 }
 
-/** The cluster at the last inventory ("The storm brake" in docs/internals/recovery.md). */
+/** The state of the cluster at the last scan ("The storm brake" in docs/internals/recovery.md). */
 export interface StormInput {
   readonly safekeeperCount: number;
   readonly unreachableCount: number;
@@ -15,9 +15,9 @@ export interface StormInput {
   /** All current losses, however old: a storm ends when the replicas are back, not with time. */
   readonly lost: readonly LostReplica[];
   readonly gracePeriodMs: number;
-  /** Share of the safekeepers, from 0 to 1. */
+  /** The largest share of the safekeepers that may be unreachable, from 0 to 1. */
   readonly maxUnavailable: number;
-  /** Share of the timelines, from 0 to 1. */
+  /** The largest share of the timelines that may lose replicas at once, from 0 to 1. */
   readonly maxLost: number;
 }
 

@@ -16,14 +16,14 @@ const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
 /** The first probe has a short timeout, because it holds up other timelines. Probes after a failed one wait longer. */
 const FIRST_PROBE_MS = 1_200;
-/** Probes are limited, because the storage broker could undo every one of them. */
+/** The number of failed probes is limited, because the storage broker could undo every probe before the compute answers it. */
 const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
 /**
- * Returns `Copy` if the replica may be copied without the witness bound and without a fence, a wait if that may soon be
- * so, and otherwise undefined.
+ * Returns `Copy` if the replica may be copied although there are too few witnesses, and without a fence. Returns a plan to wait
+ * if such a copy may soon be allowed, and otherwise undefined.
  */
 export function planUnfencedCopy(
   input: PlanInput,
@@ -37,7 +37,8 @@ export function planUnfencedCopy(
   const survivors = witnessesOf(replicas);
   const unproven = survivors.filter((each) => !isLevelWithCompute(input, each));
   if (unproven.some((each) => isComputeSilent(input, each))) return undefined;
-  // The lower id copies first. Two simultaneous copies of the survivor would form a majority without the survivor.
+  // The lower id copies first: if two safekeepers have lost the timeline, the one with the higher id waits. Two simultaneous
+  // copies of the survivor would form a majority without the survivor.
   const first = [...observation.values()].find(
     ({ id, answer }) =>
       id < own.id && members.all.includes(id) && answer.kind === 'NotFound' && answer.isRestoring === true,

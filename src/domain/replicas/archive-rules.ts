@@ -27,7 +27,7 @@ export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: Safekeepe
   if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
   return (
     `The archive is too old: its log ends at ${describe(archive)}, that of safekeeper ${donor} at ${describe(witness)}, ` +
-    'so it may lack acknowledged commits. Make a new one, with no compute writing until it is installed, or use restore.'
+    'so it may lack acknowledged commits. Make a new archive, and let no compute write until it is installed. Or use restore instead.'
   );
 }
 

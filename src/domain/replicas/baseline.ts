@@ -16,8 +16,8 @@ import { generation, witnessBound } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// Judges replicas by the baseline, and moves the baseline on. Replicas that all went back in time, or that a compute
-// has created again, agree with each other. Only the baseline then shows that commits are missing ("One history" in
+// Judges replicas by the baseline, and extends the baseline by new commits. Replicas that all went back in time, or that a
+// compute has created again, agree with each other. Only the baseline then shows that commits are missing ("One history" in
 // docs/internals/histories.md).
 
 /** Why a replica with this log must not vote, if the baseline shows that. */
@@ -50,8 +50,9 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // A replica may begin later than the baseline or have an older generation, as long as another witness has neither
-  // flaw. A compute may have refilled it, or it may be about to get its configuration again.
+  // A replica stays a witness even if it begins later than the baseline or has an older generation, as long as another witness
+  // has neither flaw. The later start may come from a compute that has refilled it, and the newest configuration may be about to
+  // reach it.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
   // A majority once had the baseline's last commit. So if too many witnesses lack it, they cannot all be merely
@@ -91,7 +92,7 @@ export function extendBaseline(
   const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
   const { endLsn, term, terms } = isNews ? read : known;
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
-  // Keep the old `readAtMs` if too few replicas were read, because so few cannot show that there was no later commit.
+  // Keep the old `readAtMs` if too few replicas were read, because the unread replicas may have later commits.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
   const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
   const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);
@@ -109,9 +110,9 @@ function soundFingerprint(history: History, log: Log) {
 }
 
 /**
- * Stores in the baseline what all members have in common. `witnesses` must be all members. The start becomes unknown if
- * they disagree on it: a replica from before safekeepers stored the start may differ from one that a compute has
- * refilled.
+ * Stores in the baseline what all members have in common. `witnesses` must be all members. The timeline's start LSN becomes
+ * unknown if they disagree on it. That can happen between a replica that an old version of Neon has created, which did not store
+ * the start, and a replica that a compute has refilled.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);

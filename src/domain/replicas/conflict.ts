@@ -26,10 +26,10 @@ const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 /**
  * Looks for a conflict in these logs that nobody has decided yet, and returns the baseline cut back to it.
  *
- * A later history that contradicts the baseline is normally no conflict. Its replicas are just hollow, and because they
- * are a majority, the timeline has no quorum. It is a conflict if a repair would be possible all the same
- * (`mayRepair`), or if the pageserver stands at the end of that history, before the end of the other one. The latter
- * also holds for a history that was replaced, because a pageserver can return to it after a crash.
+ * A later history that contradicts the baseline is normally no conflict. Its replicas are just hollow, and because they are a
+ * majority, the timeline has no quorum. It is a conflict in two cases. First, a repair would be possible all the same
+ * (`mayRepair`). Second, the pageserver's position is at the end of the later history, and before the end of the baseline's. The
+ * second case also applies to a history that was replaced, because a pageserver can return to it after a crash.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -126,7 +126,7 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * Where the log diverges from the baseline, if that is known exactly. It is not if the log may have diverged before the
+ * Where the log diverges from the baseline. Undefined if that is not known exactly, because the log may have diverged before the
  * oldest term that the baseline keeps.
  */
 function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {

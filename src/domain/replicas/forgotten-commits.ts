@@ -9,10 +9,10 @@ import { type Baseline, baselineFrom } from '../history/record.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// Remembers commits that only the pageserver has shown ("The pageserver's position" in docs/internals/histories.md).
-// Replicas that end before the pageserver's position are hollow. But a crash can take the pageserver back, and they
-// would then look healthy again. So the operator stores that they *owe* that position, as if they had committed it. The
-// baseline itself cannot be extended to it, because the terms of that WAL are unknown.
+// Remembers commits that only the pageserver has shown ("The pageserver's position" in docs/internals/histories.md). Replicas
+// that end before the pageserver's position are hollow. But a crash can take the pageserver back to an earlier position, and
+// those replicas would then look healthy again. So the operator stores that they *owe* that position, as if they had committed
+// it. The baseline itself cannot be extended to it, because the terms of that WAL are unknown.
 
 /**
  * The LSN that the replicas owe: a commit that the pageserver or a `peer_horizon_lsn` shows, but that neither the
@@ -25,7 +25,7 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Add no owed LSN if no pageserver is known, because no rescue could then accept the loss.
+  // Add no owed LSN if no pageserver is known, because a person could then not accept the loss by a rescue.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -81,8 +81,8 @@ export function withForgottenCommits(
 }
 
 /**
- * The baseline's term, if the replica's own last term may be from after the loss; otherwise undefined. That happens
- * when a compute was waiting for the members, and is elected before the operator first reads them.
+ * The baseline's term, if the replica's own last term may be from after the loss; otherwise undefined. The replica's term is from
+ * after the loss if a compute was waiting for the members, and was elected before the operator first reads them.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

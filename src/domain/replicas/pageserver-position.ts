@@ -32,9 +32,9 @@ export function awaitsPageserver(
   // The pageserver reads only committed WAL, so only the replica's commit position matters.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // Wait for proof if the replica was hollow at the last read. Also wait if a compute streams to it, because it may
-  // have been created and filled between two reads. The latter does not apply to a member that was unreachable, whose
-  // own disk may have come back.
+  // Wait for proof if the replica was hollow at the last read. Also wait if a compute streams to it, because it may have been
+  // created and filled between two reads. A streaming compute is no reason to wait if the member was unreachable, because that
+  // member's own disk may have come back.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 

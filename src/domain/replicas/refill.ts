@@ -12,12 +12,12 @@ import { isWitness, type Replica, type Witness } from './replica-state.ts';
 // How a compute refills a hollow replica. A compute that uses no membership generations creates a lost replica again,
 // empty.
 //
-// If the timeline has no generations, the compute also sends that replica the WAL, and the replica votes meanwhile
-// although it lacks commits. But if the compute still counts an old acknowledgement of that replica, it sends nothing
-// until a fence makes it forget that.
+// If the timeline has no generations, the compute also sends that replica the WAL, and the replica votes meanwhile although it
+// lacks commits. But if the compute still counts an old acknowledgement of that replica, it sends nothing until a fence makes it
+// forget that acknowledgement.
 //
-// If the timeline has generations, the new replica has none, so it neither votes nor gets WAL. After a fence its vote
-// can do no harm, and the operator sends it the timeline's configuration.
+// If the timeline has generations, the new replica has no membership configuration, so it neither votes nor gets WAL. After a
+// fence its vote can do no harm, and the operator sends it the timeline's configuration.
 
 /**
  * Keeps a replica hollow until it has everything that was committed at the previous read. Until then its vote could
@@ -37,8 +37,9 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Keeps all witnesses hollow if each of them was hollow at the previous read. A timeline with unknown members has no
- * baseline. If all its replicas went back in time, it proves nothing that they pass their old positions again.
+ * Keeps all witnesses hollow if each of them was hollow at the previous read. This is for a timeline with unknown members, which
+ * has no baseline. If all its replicas were rolled back, they may reach their old positions again with different WAL, so reaching
+ * them proves nothing.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;

@@ -89,8 +89,8 @@ function judge(
       const { status } = answer;
       const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
       const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
-      // Compare the replica with its own `peer_horizon_lsn` too. A compute or the storage broker may have told it how
-      // far it once was, and its peers forget that when they restart.
+      // Compare the replica with its own `peer_horizon_lsn` too. A compute or the storage broker may have told the replica how
+      // far its WAL once reached. The peers' values are not enough, because peers forget them when they restart.
       const hollow = hollowness(status, [...peers, status]) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);

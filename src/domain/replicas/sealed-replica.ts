@@ -39,10 +39,9 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Plans the restart of a sealed member while a compute streams to the only survivor. This happens when two pods could
- * not reach each other, and both sealed their replicas. The restart lets commits go on, if `restore` finds the compute
- * alive. There is no such plan if the compute has left a probe unanswered, or if a person has accepted a loss, which
- * needs no compute.
+ * Plans the restart of a sealed member while a compute streams to the only survivor. This happens when two pods could not reach
+ * each other, and both sealed their replicas. The restart lets commits go on, if `restore` finds the compute alive. There is no
+ * such plan if the compute has left a probe unanswered, or if a person has accepted a loss, because that copy needs no compute.
  */
 export function planSealedBesideSurvivor(
   input: PlanInput,

@@ -25,8 +25,8 @@ export function findDetached(
 
 /**
  * The plan for a *stuck* replica, one that accepts no WAL although a compute streams. After a full disk, for example, a
- * safekeeper goes on responding, but writes nothing until it is restarted. Its timeline then has one replica less than
- * it seems.
+ * safekeeper goes on responding, but writes nothing until it is restarted. The timeline then has one working replica fewer than
+ * it seems to have.
  */
 export function planStuck(
   { memory, policy, nowMs }: Pick<PlanInput, 'memory' | 'policy' | 'nowMs'>,

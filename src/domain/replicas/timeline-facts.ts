@@ -37,8 +37,8 @@ export interface MemberFacts {
    */
   readonly isDeletedAtController: boolean;
   /**
-   * Whether a rescue with seeds is planned or under way. Members that such a rescue has excluded respond "deleted",
-   * which is then no deletion.
+   * Whether a rescue with seeds is planned or under way. Members that such a rescue has excluded respond "deleted", which then
+   * does not mean that the timeline was deleted.
    */
   readonly needsSeeds: boolean;
   /** The members whose replicas were hollow, and those whose replicas were damaged, when their state was last known. */
@@ -214,7 +214,7 @@ function isForced(plan: Plan): boolean {
   return decision !== undefined && !isSurvivorDecision(decision);
 }
 
-/** The baseline that these stored fields give, if any. */
+/** Builds a baseline from its stored fields. Undefined if a required field is missing. */
 export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<KnownPosition>): Baseline | undefined {
   const { startLsn, commitLsn, generation, endLsn, term, terms = [], readAtMs = 0 } = fields;
   if (startLsn === undefined || commitLsn === undefined || generation === undefined) return undefined;

@@ -8,9 +8,9 @@ import { finish, requireQuorum, seededOf } from './take-over.ts';
 import { save } from './transitions.ts';
 
 /**
- * Writes one WAL record that changes no data to the seeds, as a compute would after its election. Postgres starts only
- * where the pageserver knows the position of the previous record, and a crash makes the pageserver forget that. Each
- * attempt writes the same bytes, and only to seeds without other WAL.
+ * Writes one WAL record that changes no data to the seeds, as a compute would after its election. Postgres starts only where the
+ * pageserver knows the position of the previous record, and a crash makes the pageserver forget that. Each attempt writes the
+ * same bytes, and only to seeds that have no other WAL.
  */
 export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;

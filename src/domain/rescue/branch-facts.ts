@@ -9,7 +9,7 @@ import type { BranchPoint } from '../history/ingested.ts';
 // Which branches begin in WAL that was given up ("Branches" in docs/internals/rescue.md). The operator has to store that: once
 // another history has passed a branch point, nothing in Neon shows the loss.
 
-/** What is stored about the branches that were built on WAL which this timeline has given up. No later decision resets it. */
+/** What is stored about the branches that were built on WAL which this timeline has given up. Later rescues do not reset these facts. */
 export interface BranchFacts {
   /**
    * The timeline's WAL after this position was given up. Cleared once the pageserver has listed the timeline's
@@ -118,8 +118,8 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN of the first election before `owedLsn` that no operator has seen. That election may have been held on old
- * disks, and a pageserver that has restarted accepts the WAL of either history.
+ * The LSN of the first election that no operator has seen, and whose term begins before `owedLsn`. That election may have been
+ * held on old disks, and a pageserver that has restarted accepts the WAL of either history.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;
@@ -128,9 +128,9 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 }
 
 /**
- * Adds the furthest branch point to the baseline if no member reaches it; otherwise undefined. WAL up to a branch point
- * was committed. Nothing else shows that disks went back to a moment after the operator's last read. The caller must
- * list the branches before it reads the members.
+ * Adds the furthest branch point to the baseline if no member reaches it; otherwise undefined. WAL up to a branch point was
+ * committed. If the disks were rolled back to a moment after the operator's last read, only such a branch point shows the loss.
+ * The caller must list the branches before it reads the members.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,

@@ -18,7 +18,7 @@ export interface LostBranches {
   readonly isFinal: boolean;
 }
 
-/** One step from a branch to its ancestor. */
+/** The link between a branch and its direct ancestor. */
 export interface BranchLink {
   readonly branch: TimelineId;
   readonly ancestor: TimelineId;
@@ -26,8 +26,7 @@ export interface BranchLink {
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
   /**
-   * Set if any timeline's `BranchFacts` list this branch or its ancestor as lost: the id of the rescue that gave up the
-   * branch point.
+   * The id of the rescue that gave up the branch point, if any timeline's `BranchFacts` list this branch or its ancestor as lost.
    */
   readonly lostWith: string | undefined;
 }
@@ -45,9 +44,9 @@ export interface Ancestry {
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Says why a branch cannot go on; undefined if all its ancestors are sound. `storedWith` is the id of the rescue that
- * the branch itself has stored as the cause of its loss. It still counts after the ancestor's object is deleted, and
- * only that same rescue can take it back.
+ * Says why a branch cannot go on; undefined if all its ancestors are sound. `storedWith` is the id of the rescue that the branch
+ * itself has stored as the cause of its loss. The branch stays lost even after the ancestor's object is deleted, unless that same
+ * rescue no longer lists the branch as lost.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>

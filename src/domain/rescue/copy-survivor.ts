@@ -46,8 +46,8 @@ function forgottenBranchPoint(
 }
 
 /**
- * Whether a crash could take the pageserver back to an LSN before the survivor's start, or to one from which it could
- * read another replica's history.
+ * Whether a crash could take the pageserver back to an LSN before the survivor's start, or to an LSN from which the pageserver
+ * could read another replica's history.
  */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;

@@ -8,8 +8,8 @@ import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from
 // Parses and judges a person's decision about a rescue, and says when a rescue may begin without one.
 
 /**
- * The parsed annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. The id is a
- * hash that covers `timeline` and `keep`.
+ * The parsed annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. `ID` is the
+ * plan's hash, whose input includes the values of `timeline` and `keep`.
  */
 export interface RescueDecision {
   readonly id: string;

@@ -23,9 +23,10 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
 export const REFILL_STALL_MS = 5_000;
 
 /**
- * The term of a compute that has started on outdated replicas, and so acknowledges commits that no pageserver reads.
- * There are three signs. Its log contradicts the baseline, which shows only if the baseline is recent enough. Or it has
- * nothing more to send, although the pageserver has more WAL. Or the pageserver has other commits than its log.
+ * The term of a compute that has started on outdated replicas, and so acknowledges commits that no pageserver reads. Any of three
+ * signs reveals such a compute. Its log contradicts the baseline, which shows only if the baseline is recent enough. Or the
+ * compute has nothing more to send, although the pageserver has more WAL. Or the pageserver's commits differ from those in the
+ * compute's log.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
@@ -54,8 +55,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Keeps the foreign term of the earlier plan, unless the pageserver has accepted that term's WAL. A foreign compute
- * that writes again passes the pageserver's position, and would no longer be recognized.
+ * Keeps the foreign term of the earlier plan, unless the pageserver has accepted that term's WAL. The term has to be kept because
+ * a foreign compute that goes on writing passes the pageserver's position, and could then no longer be recognized.
  */
 export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Term | undefined): Term | undefined {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier);

@@ -14,11 +14,11 @@ export interface Rest {
 
 export interface Watch {
   /**
-   * Only a read by this operator process counts. A stored time would not show that any operator has watched the
-   * timeline since.
+   * The last read in which the timeline was idle. Only a read by this operator process counts. A stored time would not show that
+   * any operator has watched the timeline since.
    */
   readonly lastRead: Rest | undefined;
-  /** Time in ms in which every timeline is read once. */
+  /** How long the operator takes to read every timeline once, in ms. */
   readonly roundMs: number;
   readonly pageserverStartedMs: number;
   readonly wallTimeMs: number;

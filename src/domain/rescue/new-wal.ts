@@ -51,7 +51,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // The pageserver's progress is no evidence for a foreign compute's log if that WAL came from the rescue's own source.
+  // If the pageserver has read its new WAL from the rescue's own source, its progress does not show that it accepts a foreign
+  // compute's log.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
@@ -77,8 +78,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * A replica that `restore` has put back forms a majority with the first seed, so a waiting compute can be elected before the operator
- * has read it. That compute commits nothing, and the WAL before its term is still the timeline's.
+ * Makes a replica the source although a compute was just elected on it. A replica that `restore` has put back from quarantine
+ * forms a majority with the first seed, so a waiting compute can be elected before the operator has read that replica. The
+ * compute has committed nothing, so the WAL before its term still belongs to the timeline's history.
  */
 function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
   const { baseline, managed } = input;

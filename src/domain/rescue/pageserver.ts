@@ -6,7 +6,7 @@ import type { Lsn } from '../lsn.ts';
 export interface PageserverPosition extends Ingested {
   /** The lowest position that any shard would go back to in a crash of its pageserver. */
   readonly uploadedLsn: Lsn;
-  /** Whether every shard has uploaded all that it has read, so that a crash would take none back. */
+  /** Whether every shard has uploaded all that it has read, so that no shard would lose WAL in a crash. */
   readonly isUploaded: boolean;
   /**
    * Whether Postgres can start at this position. It can if the pageserver knows the previous WAL record, or if the

@@ -12,10 +12,10 @@ import type { Holder } from '../history/windows.ts';
 // How a rescue puts seeds on the members, and keeps computes from being elected before that is done.
 
 /**
- * The order in which members get seeds. A waiting compute is elected by any majority, so members with an old replica
- * come first: it could form a majority with the first seed. Next is the sealed member whose replica in quarantine
- * reaches furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an
- * unreported replica in quarantine.
+ * The order in which members get seeds. A waiting compute is elected by any majority. So members with an old replica come first,
+ * because that replica could form a majority with the first seed. Next is the sealed member whose replica in quarantine reaches
+ * furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an unreported replica
+ * in quarantine.
  */
 export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
@@ -27,8 +27,8 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 }
 
 /**
- * The members that still lack a seed, if they may get it in any order. They may if none has a replica, nor a seal whose
- * replica in quarantine may have later WAL.
+ * The members that still lack a seed, if they may get it in any order. The order does not matter if none of them has a replica,
+ * and none may have later WAL in quarantine.
  */
 export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
   const { input, rescue, present } = scene;
@@ -42,10 +42,10 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 }
 
 /**
- * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A
- * majority of outdated replicas could elect one. And on a member that is neither sealed nor excluded, a compute would
- * create an empty replica. It could then win an election with that replica and the relay, or after a seed's temporary
- * generation has restarted its walproposer.
+ * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A majority of
+ * outdated replicas could elect a compute. And on a member that is neither sealed nor excluded, a compute would create an empty
+ * replica. The compute could then win an election with the votes of that replica and the relay. It could also win one after a
+ * seed's temporary generation has restarted its walproposer.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;

@@ -38,9 +38,15 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
    * if no safekeeper could check.
    */
   readonly remoteLsn: Lsn | undefined;
-  /** Where whole segments end that are left alone, because they are not proven to continue the pageserver's WAL. */
+  /**
+   * The end of the whole segments in remote storage that the rescue does not use, because they are not proven to continue the
+   * pageserver's WAL.
+   */
   readonly unusedRemoteLsn?: Lsn | undefined;
-  /** Read only while `restore` is to look for remote WAL. Undefined if the pageserver has not responded. */
+  /**
+   * The pageserver's last commit. It is read only while `restore` is to look for WAL in remote storage. Undefined if the
+   * pageserver has not responded.
+   */
   readonly pageserverCommit?: PageserverCommit | undefined;
   /**
    * Whether the WAL record at the pageserver's position is incomplete: by the length in its header, it ends after the
@@ -126,7 +132,7 @@ export interface RescuePlan {
   readonly unusedRemoteLsn: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are created. */
   readonly readsPartialSegments: boolean;
-  /** Whether a compute has shown its term to a replica since the loss. A compute cannot do that on a sealed replica. */
+  /** Whether a compute has written its term history to a replica since the loss. A compute cannot do that on a sealed replica. */
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
   readonly foreignTerm: Term | undefined;
@@ -206,8 +212,8 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // Leave `committedLsn` out of the id here, because WAL after a gap grows while its compute writes. That is safe: the
-  // only possible decision is to retire the timeline, which deletes no WAL.
+  // If a replica has WAL after a gap, leave `committedLsn` out of the id: that WAL grows while its compute writes, so the id
+  // would keep changing. That is safe: the only possible decision is to retire the timeline, which deletes no WAL.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
@@ -280,8 +286,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
 }
 
 /**
- * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan gives up all commits of
- * that compute anyway. Counting each new one would change the plan's id, and so void every decision.
+ * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan gives up all commits of that
+ * compute anyway. Counting each new one would change the plan's id, and so void every decision.
  */
 function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
   return [...recorded.values()].some(
@@ -306,10 +312,11 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // Remote storage has more. A replica that is ahead of the pageserver is still read first, because no seed may replace it before.
+  // Remote storage has later WAL than the replica. If the replica is ahead of the pageserver, the pageserver still reads it
+  // first, because no seed may replace a replica whose WAL the pageserver lacks.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return endLsn > lowestLsn ? fed : none;
-  // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a
-  // compute is the old one. No compute can do so once the history was replaced.
+  // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a compute is the
+  // old one. No compute can send that WAL once the history was replaced.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
   return isFed ? fed : copy;
@@ -360,9 +367,9 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * Whether remote storage may have more of the segment in which the replica ends. A safekeeper reads its own file
- * instead of that remote segment, and a copy of the replica would overwrite the segment. If the replica may lag, nobody
- * knows how far the others got. Without `restore`, checking the remote segment means deleting the replica, so this is
+ * Whether remote storage may have more of the segment in which the replica ends. A safekeeper reads its own file instead of that
+ * remote segment, and a copy of the replica would overwrite the segment. If the replica may lag, nobody knows how far the others
+ * got. Without `restore`, the replica would have to be deleted to check the remote segment. In that case the function returns
  * true only if known commits fill the segment.
  */
 function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {

@@ -59,8 +59,8 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
 }
 
 /**
- * Abandons a rescue that waits for a member which `spec.replace` has given up since. That member never responds again, and giving
- * up its WAL takes a new decision.
+ * Abandons a rescue that waits for a member, if `spec.replace` has meanwhile declared that member gone for good. That member
+ * never responds again, and giving up its WAL takes a new decision.
  */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
@@ -126,8 +126,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * Puts `checkpoint_timeout` back before any step that is not part of forcing an upload. Waiting for the replay counts
- * as part of it, because an operator that has just started repeats that wait before it goes on with the upload.
+ * Puts `checkpoint_timeout` back before any step that is not part of forcing an upload. Waiting for the pageserver to read WAL
+ * from remote storage counts as part of the upload, because an operator that has just started repeats that wait before it goes on
+ * with the upload.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

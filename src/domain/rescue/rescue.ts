@@ -40,8 +40,8 @@ export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
   /**
-   * Set if the rescue set out to create seeds, and then chose to copy its source instead: what it had learned until
-   * then.
+   * What the rescue had learned before it changed its way, if it set out to create seeds and then chose to copy its source
+   * instead.
    */
   readonly detour: Detour | undefined;
 }
@@ -50,7 +50,7 @@ export type Detour = Pick<PageserverFacts, 'term' | 'compute' | 'keepsEmptyRecor
 
 export type SurvivorPhase =
   /**
-   * The pageserver uploads its position, if a crash would take it back to WAL that the survivor lacks. No WAL has
+   * The pageserver uploads all that it has read, if a crash would otherwise make it need WAL that the survivor lacks. No WAL has
    * been changed yet.
    */
   | { readonly phase: 'Uploading' }
@@ -73,7 +73,10 @@ interface Quorum {
 
 export interface PageserverFacts extends CommonFacts, SeedPlan {
   readonly way: 'Pageserver';
-  /** The term of the compute that wrote last, as far as that is known. The seeds name it as their writer. */
+  /**
+   * The term of the compute that wrote last, as far as that is known. The seeds name it as their *writer*: it is the last term in
+   * their term history.
+   */
   readonly term: Term;
   /**
    * The baseline's fingerprint when the rescue began. It is kept here because the baseline changes as soon as a compute
@@ -90,7 +93,7 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
 }
 
 export type PageserverPhase =
-  /** The pageserver uploads its position. Remote storage may still have later WAL, so `lsn` is not final. */
+  /** The pageserver uploads all that it has read. Remote storage may still have later WAL, so `lsn` is not final. */
   | { readonly phase: 'Uploading' }
   /**
    * The pageserver was behind `keepLsn`, and `source` had sound WAL up to there. The pageserver reads that WAL, and no
@@ -105,8 +108,8 @@ export type PageserverPhase =
   /** Remote storage has WAL from `lsn` to `remoteLsn`. One member is the relay that serves this WAL to the pageserver. */
   | { readonly phase: 'Replaying'; readonly remoteLsn: Lsn }
   /**
-   * The rescue is done with remote storage, and the pageserver uploads the position at which the seeds will begin. The
-   * rescue can no longer be cancelled. The status shows this phase as `Uploading`.
+   * The rescue is done with remote storage, and the pageserver uploads its data up to the position at which the seeds will begin.
+   * The rescue can no longer be cancelled. The status shows this phase as `Uploading`.
    */
   | { readonly phase: 'Finalizing' }
   /** The pageserver stood at `lsn`, and had uploaded all data before it. Every member gets a seed there. */
@@ -152,7 +155,7 @@ export type Ended =
 /**
  * What is known of a running compute.
  * - `Found`: it has asked a seed for a vote. The seeds are made to name it as their writer.
- * - `Fenced`: all seeds name it, and a fence makes it campaign again.
+ * - `Fenced`: all seeds name it as their writer, and a fence makes it hold a new election.
  * - `Resumed`: it has sent its WAL to the seeds, with all commits that were known to be lost.
  * - `Stuck`: it does not send its WAL, which it has probably removed.
  * - `Foreign`: it has written another history.

@@ -15,9 +15,9 @@ export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | un
 }
 
 /**
- * The baseline for the survivor's history. A replica that lacks commits of the survivor then counts as hollow. A
- * witness that merely lags stays a witness, unless the decision has given up members: in that case a majority may
- * depend on its disk.
+ * The baseline for the survivor's history. A replica that lacks commits of the survivor then counts as hollow. A witness that
+ * merely lags stays a witness, unless the decision has given up members: in that case the lagging witness may be needed for a
+ * majority, so it must have all commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,

@@ -30,15 +30,15 @@ export const FLUSH_MS_MAX = 25_000;
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
 /**
- * If the pageserver stops within this many bytes of the end of the remote WAL, it has reached an incomplete record. If
- * it stops earlier, it may only be slow.
+ * If the pageserver stops within this many bytes of the end of the remote WAL, it has reached an incomplete record. If it stops
+ * earlier, it may merely be slow.
  */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
 /** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
 const POD_AGE_MAX_MS = 15_000;
 
-/** The pageserver uploads its position, which has to be at least `keepLsn`. */
+/** Has the pageserver upload all that it has read. Its position has to be at least `keepLsn`. */
 export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   const { input, rescue, position } = scene;
   const { lowestLsn: lsn } = position;
@@ -105,7 +105,7 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   });
 });
 
-/** The pageserver uploads its final position, once the rescue is done with remote storage. */
+/** Has the pageserver upload its data up to its final position, once the rescue is done with remote storage. */
 export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { input, rescue, position, present } = scene;
   const { lowestLsn: lsn } = position;
@@ -226,9 +226,10 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 }
 
 /**
- * Whether remote storage may have another history than the pageserver. Whole segments name no term. And if a foreign
- * compute has filled the segment with the pageserver's position, it has also overwritten that segment in remote
- * storage.
+ * Whether remote storage may have another history than the pageserver. The names of whole segments have no term, so they do not
+ * show their history. Remote storage is therefore distrusted if a history was replaced. It is also distrusted if a foreign
+ * compute has filled the segment that contains the pageserver's position, because that compute has then overwritten the segment
+ * in remote storage.
  */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline)) return true;

@@ -32,7 +32,7 @@ export interface Seed {
   readonly gone: readonly SafekeeperId[];
 }
 
-/** What a safekeeper needs to create the seed. The system id stays 0 until the first compute connects and tells it. */
+/** What a safekeeper needs to create the seed. The system id stays 0 until the first compute connects and sends the real one. */
 export function seedSettings({ lsn, relayUntilLsn, membership, pgVersion }: Seed) {
   const server = { pgVersion: pgVersion * 10_000, systemId: 0n, walSegmentSize: SEGMENT_BYTES };
   return { membership, server, startLsn: lsn, commitLsn: relayUntilLsn ?? lsn };
@@ -104,9 +104,9 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. A safekeeper
- * overrides a tombstone only for a generation above 0. The configuration has no members, because a walproposer would
- * adopt any members and wait for them for ever, whereas without members it restarts. `newMembers` only marks the
+ * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. A safekeeper overrides a
+ * tombstone only for a generation above 0. The configuration has no members on purpose. A walproposer would adopt any members
+ * that it names, and wait for them for ever. If it names none, the walproposer merely restarts. `newMembers` only marks the
  * configuration as borrowed.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
@@ -119,9 +119,9 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
- * The start LSN that a seed has for a moment, while it reads remote WAL from before its true start. A safekeeper hashes
- * nothing before the start of its timeline. No real timeline begins at this LSN, so it also shows that the true start
- * has to be put back.
+ * The start LSN that a seed has for a moment, while it reads remote WAL from before its true start. The start has to be lowered
+ * because a safekeeper hashes nothing before the start of its timeline. No real timeline begins at this LSN, so the value also
+ * shows that the true start has to be put back.
  */
 export const LOWERED_START_LSN = toLsn(1n);
 

@@ -52,7 +52,7 @@ export type RescueStep =
       readonly ifSame: Rescue;
       readonly otherwise: Rescue;
     }
-  /** Puts back the start of a seed, after an operator has died during `CompareRemoteWal`. */
+  /** Puts back a seed's true start LSN, after an operator has died during `CompareRemoteWal`. */
   | { readonly kind: 'ResetStart'; readonly id: SafekeeperId; readonly lsn: Lsn }
   /** Lets `planRecovery` copy the survivor. */
   | { readonly kind: 'Copy' }

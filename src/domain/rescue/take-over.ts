@@ -54,8 +54,8 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
     return { kind: 'Wait', on: 'Compute' };
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
     return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
-  // Raise the fence only once. The election begins as soon as one member has the fence, and a second one would make the
-  // compute panic.
+  // Raise the fence only once. The election begins as soon as one member has the fence, and a second fence would make the compute
+  // panic.
   const highest = highestTerm(input.replicas);
   if (highest < fenceTerm(rescue.term, 0)) return fenceSeeds(input, rescue, present, highest);
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
@@ -128,9 +128,9 @@ function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: read
 }
 
 /**
- * Ends the take-over, but only if the next compute could start. Two obstacles to that do not show while a compute runs.
- * A shard that was ahead of the seeds must have advanced with this compute's WAL. And if the compute has written no
- * WAL, Postgres must be able to start at the seeds' position.
+ * Ends the take-over, but only if the next compute could start. That has two conditions, which do not matter while this compute
+ * runs. A shard that was ahead of the seeds must have advanced with this compute's WAL. And if the compute has written no WAL,
+ * Postgres must be able to start at the seeds' position.
  */
 function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefined): RescueStep {
   const { pageserver } = input;
@@ -144,8 +144,8 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, verdict);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // The rescue writes no WAL record while a compute is connected. The compute would then panic, and its cache may have
-  // the newest rows.
+  // The rescue writes no WAL record while a compute is connected. That record would make the compute panic, and so lose its
+  // cache, which may have the newest rows.
   const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
@@ -257,8 +257,8 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * The step that enters the old compute's term as the seed's last writer; undefined if that is done. If a majority has
- * replicas, it first waits for a possible election, whose result must not be overwritten.
+ * The step that stores the old compute's term as the seed's last writer; undefined if the seed has that term already. If a
+ * majority has replicas, it first waits for a possible election, whose result must not be overwritten.
  */
 export function nameWriter(
   input: RescueInput,

@@ -29,7 +29,7 @@ export interface PodStart {
   readonly waitedMs: number;
 }
 
-/** `RestoreAlone`: the disk is checked, but no peer is asked. `Start`: there is nothing to restore. */
+/** How `restore` begins in a pod. `RestoreAlone`: the disk is checked, but no peer is asked. `Start`: there is nothing to restore. */
 export type PodStartPlan =
   | { readonly kind: 'Restore' }
   | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };

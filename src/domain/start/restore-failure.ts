@@ -3,8 +3,8 @@ export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
   /**
-   * Set if an earlier start had already sealed some of these timelines, which means that this was not the first attempt
-   * to restore them.
+   * Whether an earlier start had already sealed some of these timelines, which means that this was not the first attempt to
+   * restore them.
    */
   readonly wasSealed?: boolean | undefined;
   readonly count: number;

@@ -20,7 +20,7 @@ export type OwnState =
 /** A timeline that this safekeeper should have, and that is not complete on its disk. */
 export interface Debt {
   readonly own: OwnState;
-  /** Whether the timeline has a membership generation; undefined if no source has said. */
+  /** Whether the timeline has a membership generation; undefined if neither a peer nor the operator has reported on it. */
   readonly hasGeneration: boolean | undefined;
   /** Why the last attempt to restore the timeline failed; undefined before the first attempt. */
   readonly refusal: string | undefined;
@@ -47,8 +47,8 @@ export function mustSeal(
     // be the best replica there is: all members may have the same damage, or all may have been asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // Do not seal if `fencing` makes the copy wait for a compute. That wait can last for hours, and the other members'
-    // files have not been checked yet.
+    // Do not seal if `fencing` delays the copy until no compute is connected. That wait can last for hours, and the other
+    // members' files have not been checked yet.
     return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
   // If a person has ordered the start, a timeline that no member has stays unsealed, so that a compute can begin it
@@ -80,8 +80,8 @@ export function isWorthWaiting(
 }
 
 /**
- * How much longer a safekeeper waits if it lets a peer start first (`yieldsToPeer`). That is enough for the peer to end
- * its own wait, and to start.
+ * How much longer a safekeeper waits if it lets a peer start first (`yieldsToPeer`). That is enough for the peer to end its own
+ * wait, and to start.
  */
 export const YIELD_MS = 10_000;
 
@@ -135,9 +135,9 @@ export interface Refilled {
 export const INTERRUPTED = 'Interrupted';
 
 /**
- * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A disk that was in use
- * always starts. On an empty disk, `restore` keeps trying unless `prefersSeals` is set: otherwise a peer that is merely
- * late would leave a replica sealed until a person acts.
+ * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A safekeeper whose disk was in use
+ * always starts. On an empty disk, `restore` keeps trying unless `prefersSeals` is set: otherwise a peer that is merely late
+ * would leave a replica sealed until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;

@@ -65,7 +65,7 @@ test('disks that were all taken back on purpose have another way out than lost o
   expect(message({ 1: OK, 2: OK, 3: OK })).toContain(
     '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Keep computes and pageservers running',
   );
-  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Then force-donor can accept it');
+  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Then force-donor can accept that replica');
 });
 
 test('the only whole replica is not called old, and can be copied when the unusable ones are moved away', () => {
@@ -77,7 +77,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(safekeeper 1: Present, 2: Hollow, 3: Hollow)');
   expect(idle).toContain(
-    "To do it by hand, while no compute runs: stop safekeepers 2 and 3, move the timeline's directory away on each",
+    "To restore the timeline by hand instead, while no compute runs: stop safekeepers 2 and 3, move the timeline's directory away on each",
   );
   expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
