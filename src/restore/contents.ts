@@ -20,22 +20,22 @@ import {
 } from '../domain/ids.ts';
 import { CONTROL_FILE_NAME } from '../safekeeper/control-file/control-file-codec.ts';
 
-/** Entries of an empty data directory that may look like data. */
+/** Entries that a data directory may have and still count as empty. */
 const IGNORED = new Set(['lost+found', TEMP_DIRECTORY_NAME, SAFEKEEPER_ID_FILE_NAME, QUARANTINE_DIRECTORY_NAME]);
 /** Files that mark the directory of a safekeeper, a timeline, Postgres or a pageserver. */
 const DATA_MARKERS = new Set([SAFEKEEPER_ID_FILE_NAME, CONTROL_FILE_NAME, 'PG_VERSION', 'pageserver.toml']);
-/** Levels of directories in which they are searched. */
+/** How many levels of directories are searched for `DATA_MARKERS`. */
 const MARKER_DEPTH = 2;
 
 /**
- * What a restore covers, as its mark in the data directory stores it: everything that belongs here, or the digest of a
- * list.
+ * Which timelines a restore covers: either all that belong on this disk (`EVERYTHING`), or those of a list, identified by the
+ * list's digest. The file that marks an unfinished restore contains this value.
  */
 export type Coverage = string;
 export const EVERYTHING: Coverage = '';
 const SCOPE_BYTES_MAX = 64;
 
-/** The digest does not depend on the order of the list. */
+/** The coverage of a restore of this list of timelines. It does not depend on the order of the list. */
 export function scopeOf(list: readonly TenantTimelineId[] | undefined): Coverage {
   if (list === undefined) return EVERYTHING;
   const names = [...new Set(list.map(formatTenantTimelineId))].sort();
@@ -106,7 +106,7 @@ export async function markUnfinished(files: FileSystem, dataDirectory: string, s
   );
 }
 
-/** Removes the mark when everything is restored. */
+/** Removes the file that marks the restore as unfinished. */
 export async function markFinished(files: FileSystem, dataDirectory: string): Promise<void> {
   await explainDiskFailures('the data directory cannot be written', async () => {
     await files.remove(join(dataDirectory, UNFINISHED_FILE_NAME));
@@ -114,7 +114,10 @@ export async function markFinished(files: FileSystem, dataDirectory: string): Pr
   });
 }
 
-/** Anything else on a new volume is from an image or a provisioner, and safekeepers ignore it. */
+/**
+ * Whether the entry is, or contains, data of a safekeeper, Postgres or a pageserver. Other files on a new volume come from an
+ * image or a provisioner, and safekeepers ignore them.
+ */
 async function holdsData(
   files: FileSystem,
   parent: string,
@@ -122,10 +125,10 @@ async function holdsData(
   depth: number,
 ): Promise<boolean> {
   if (DATA_MARKERS.has(name) || parseTenantId(name) !== undefined) return true;
-  // Storage systems show old states of the volume in .snapshot, which nobody can remove.
+  // Skip hidden directories: some storage systems show old states of the volume in .snapshot, which nobody can remove.
   if (kind !== 'Directory' || depth === 0 || name.startsWith('.')) return false;
   const path = join(parent, name);
-  // A provisioner's directory may be for root alone.
+  // Ignore a directory that cannot be read, because a provisioner may have created it for root alone.
   for (const entry of await files.list(path).catch(() => [])) {
     if (await holdsData(files, path, entry, depth - 1)) return true;
   }

@@ -20,10 +20,13 @@ const NOT_TRIED = {
   why: 'The replica was not restored before the safekeeper started.',
 };
 
-/** The timelines that a safekeeper owes, from the moment they are heard of until they are complete. It outlives each run. */
+/**
+ * The *debts* of a safekeeper: timelines that it should have, and that are not complete on its disk. A timeline stays in this
+ * list until it is complete, also across several runs of one restore.
+ */
 export class Debts {
   private readonly open = new Map<string, Entry>();
-  /** Sealed, but they turned out not to belong here. */
+  /** Sealed timelines that turned out not to belong on this safekeeper. Their seals are removed before the start. */
   private readonly released: TenantTimelineId[] = [];
   private readonly restored = new Set<string>();
 
@@ -37,7 +40,7 @@ export class Debts {
 
   readonly isSealed = (id: TenantTimelineId): boolean => this.open.get(formatTenantTimelineId(id))?.own === 'Sealed';
 
-  /** The first word on what is on the disk stays. */
+  /** Adds a debt. If the timeline is a debt already, it keeps its first `own` state. */
   add({ tenantId, timelineId }: TenantTimelineId, own: OwnState, hasGeneration?: boolean): void {
     const id = { tenantId, timelineId };
     const key = formatTenantTimelineId(id);
@@ -45,7 +48,7 @@ export class Debts {
     this.open.set(key, { ...known, hasGeneration: hasGeneration ?? known.hasGeneration });
   }
 
-  /** `others` are the other members as the attempt saw them. */
+  /** Stores the result of an attempt to restore the timeline. `others` are the states of the other members during that attempt. */
   end(id: TenantTimelineId, outcome: TimelineOutcome, others: readonly ReplicaStateKind[]): void {
     const key = formatTenantTimelineId(id);
     const debt = this.open.get(key);
@@ -67,22 +70,25 @@ export class Debts {
     return !this.restored.has(key) && (debt === undefined || !mustSeal(debt, circumstances));
   }
 
-  /** Has the replica sealed, whatever was known of it before. */
+  /** Marks the replica as unfit, so that it is sealed before the start, whatever was known of it before. */
   condemn(id: TenantTimelineId, why: string): void {
     this.open.set(formatTenantTimelineId(id), { ...NOT_TRIED, id, own: 'Unfit', hasGeneration: undefined, why });
   }
 
-  /** How many would vote without their history if the safekeeper started now. */
+  /** How many timelines need a seal and have none yet. Their replicas could vote with incomplete WAL if the safekeeper started now. */
   countUnsealed(circumstances: Circumstances): number {
     return [...this.open.values()].filter((debt) => debt.own !== 'Sealed' && mustSeal(debt, circumstances)).length;
   }
 
-  /** How many a start waits for where nothing would lift their seals. */
+  /** How many timelines the start should wait for, in a setup where nothing would replace their seals later. */
   countAwaited(holderCount: number, { timelines }: Told): number {
     return [...this.open].filter(([key, debt]) => isWorthWaiting(debt, holderCount, timelines.has(key))).length;
   }
 
-  /** Why some are left: by what holds up a rescue, then by a lasting reason, otherwise by the first. */
+  /**
+   * Why debts are left. Of several reasons it reports the one that stopped the whole run, or else one that holds up a rescue, or
+   * else one that a retry does not remove, or else the first.
+   */
   failure(stopped: Stop | undefined): RestoreFailure | undefined {
     const all = [...this.open.values()];
     const causes = all.flatMap(({ refusal, why }) => (refusal === undefined ? [] : { reason: refusal, message: why }));
@@ -94,7 +100,7 @@ export class Debts {
     return { ...cause, wasSealed, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };
   }
 
-  /** Returns the timelines that are sealed now. */
+  /** Seals the timelines that need a seal, and removes seals that are no longer needed. Returns the timelines that are sealed now. */
   async seal(own: StoppedSafekeeper, circumstances: Circumstances, log: Logger): Promise<TenantTimelineId[]> {
     for (const id of this.released.splice(0)) await own.unseal(id);
     const sealed = await mapBounded([...this.open.values()], SEAL_CONCURRENCY, async (debt) => {

@@ -21,16 +21,22 @@ type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs'
 const SEALED: Fault = { reason: 'ReplicaSealed', state: 'Sealed', problem: 'it is sealed' };
 
 const DEPTHS = ['Ends', 'Segments', 'Records'] as const;
-/** The first two depths have found these files, perhaps through links, which `inspect` does not follow. */
+/**
+ * Findings of `inspect` that are ignored. The quicker checks (`Ends` and `Segments`) have already found these files, perhaps
+ * through symbolic links, which `inspect` does not follow.
+ */
 const SEEN_BEFORE: ReadonlySet<string> = new Set(['ControlFileInvalid', 'SegmentsMissing']);
 
-/** Reads block, because Node's thread pool would cost more than they do. Signals get their turn this often. */
+/**
+ * How often the check yields, so that signals can be handled. It reads synchronously, because Node's thread pool would cost more
+ * time than the reads themselves.
+ */
 const YIELD_INTERVAL_MS = 50;
 
 /**
- * Finds bad replicas on our own disk ("Repairs" in docs/guides/restore.md). Control files and last segments, which the
- * safekeeper reads at its start anyway, are always checked. While there is time, a look at all segments follows, and then
- * the whole check of `inspect`. Throws only the signal's reason.
+ * Finds bad replicas on our own disk ("Repairs" in docs/guides/restore.md). Control files and last segments, which the safekeeper
+ * reads at its start anyway, are always checked. As long as time is left, all other segments are checked briefly, and then every
+ * WAL record is checked as by `inspect`. Throws only the signal's reason.
  */
 export async function checkDisk(
   { files, dataDirectory, checkTimeoutMs = Infinity, clock, log }: Options,
@@ -48,7 +54,7 @@ export async function checkDisk(
   const faults: Faults = new Map();
   const safekeeperId = await readSafekeeperId(files, dataDirectory, undefined).catch(() => undefined);
   const check = checkerFor({ files, safekeeperId, isThorough: checkTimeoutMs === Infinity, hasTime, signal });
-  // Each start begins elsewhere, so that a large disk is covered over time.
+  // Each start begins the check at another timeline, so that a large disk is covered over time.
   const first = Math.floor(clock.wallTimeMs()) % ids.length;
   const open = new Set([...ids.slice(first), ...ids.slice(0, first)]);
   for (const depth of DEPTHS) {
@@ -64,7 +70,7 @@ export async function checkDisk(
       } catch (error) {
         signal.throwIfAborted();
         const problem = describeError(error);
-        // A missing permission or a newer format is no damage.
+        // Only an I/O error counts as damage. A missing permission or a newer file format does not.
         if (errorCode(error) === 'EIO')
           fault = { reason: 'ReplicaDamaged', state: depth === 'Ends' ? 'Unfit' : 'Doubted', problem };
         else log.debug({ ...names, problem }, 'replica cannot be checked');
@@ -96,12 +102,12 @@ interface CheckerOptions extends Pick<RecordCheckOptions, 'files' | 'safekeeperI
   readonly isThorough: boolean;
 }
 
-/** Checks one replica after another, each to one depth. */
+/** Returns a function that checks one replica to the given depth. Its calls share buffers, so they must not overlap. */
 function checkerFor(options: CheckerOptions) {
   const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
   const buffers = allocateWalBuffers();
   return async (id: TenantTimelineId, directory: string, depth: (typeof DEPTHS)[number], peers?: PeerPositions) => {
-    // A safekeeper follows links.
+    // Follow symbolic links, as a safekeeper does.
     const replica = { ...options, id, source: openBlocking(directory, true) };
     if (depth !== 'Records') return await new ReplicaCheck({ ...replica, buffer }).find(depth, peers);
     const findings = await inspectInTime({ ...replica, directory, buffers });

@@ -17,10 +17,10 @@ import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 /** How long a safekeeper with timelines waits for peers that are unreachable, and for the storage controller. */
 const TIMEOUT_MS = 10_000;
-/** How long it waits for the last one. */
+/** How long the safekeeper waits if only one peer has not responded. */
 const LAST_PEER_MS = 500;
 const ASK_AGAIN_MS = 250;
-/** The storage controller holds the requests for one tenant back to ten a second. */
+/** How many requests go to the storage controller at once. The controller answers at most ten a second for each tenant. */
 const LOCATE_CONCURRENCY = 8;
 
 type Options = Pick<
@@ -43,10 +43,10 @@ type Identified = Options & { readonly ownId: SafekeeperId };
 export interface FirstLook {
   /** Replicas that were set aside, because their timelines have moved to other safekeepers. */
   readonly departedCount: number;
-  /** The timelines that had a directory, and the peers that have reported theirs. */
+  /** `onDisk`: the timelines that had a directory. `heardUrls`: the peers that have listed their timelines. */
   readonly onDisk: readonly TenantTimelineId[];
   readonly heardUrls: readonly string[];
-  /** Of the timelines on the disk, by `tenant/timeline`. */
+  /** The peers' WAL positions of each timeline, by `tenant/timeline`. */
   readonly positions: ReadonlyMap<string, PeerPositions>;
   /** Timelines that may belong on the disk, and have no directory. */
   readonly missing: ReadonlyArray<{ readonly id: TenantTimelineId; readonly hasGeneration: boolean }>;
@@ -67,9 +67,10 @@ interface Departure {
 }
 
 /**
- * Compares the disk with what peers and operator know. Moves replicas to quarantine whose timelines have moved to other
- * safekeepers while it was away ("Old disks" in docs/internals/recovery.md); without a response a replica stays. The caller holds
- * the lock. Throws the signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
+ * Compares the disk with what peers and operator know. If a timeline has moved to other safekeepers while this one was down, its
+ * replica is moved to quarantine ("Old disks" in docs/internals/recovery.md). If nobody responds about a timeline, its replica
+ * stays. The caller holds the lock. Throws the signal's reason, or a Failure of the file system when a replica that must go
+ * cannot be moved.
  */
 export async function takeFirstLook(given: Options, signal: AbortSignal): Promise<FirstLook> {
   const { own, safekeeperId, log } = given;
@@ -169,7 +170,8 @@ async function readPeers(
     const isFirstAnswer = !answered.has(url);
     answered.add(url);
     for await (const batch of activity) {
-      // It may be long. Only one counts, because a peer could break off each of them.
+      // Extend the deadline while the response arrives, because it may be long. Do that only for a peer's first response, or a
+      // peer that breaks off every response could delay the start for ever.
       if (isFirstAnswer) timeout.extend();
       for (const timeline of batch) {
         const key = detached(formatTenantTimelineId(timeline));
@@ -190,7 +192,7 @@ async function readPeers(
   await Promise.race([asking, enough]);
   const unheard = [...silent].map(([url, problem]) => (problem.includes(url) ? problem : `${url}: ${problem}`));
   timeout.cancel(new Failure('Stopped', 'enough peers have responded'));
-  // The address must be free again.
+  // Wait until `awaitEnough` has stopped listening, so that this safekeeper's address is free again.
   await Promise.all([asking, enough]);
   signal.throwIfAborted();
   if (unheard.length > 0)
@@ -208,10 +210,11 @@ interface Heard {
 }
 
 /**
- * Waits until the unreachable peers can be left out. A change of the members begins with a configuration that a
- * majority of the old ones have, so all but one of the others show it. One that is under way may have ended without
- * them. A disk without configurations waits, too: those of imported timelines get their first one when a storage
- * controller moves them. Meanwhile peers that ask the same get a response.
+ * Waits until the check can go on without the unreachable peers. One silent peer can be left out: a change of members begins with
+ * a configuration that a majority of the old members has, so another peer would show it. But if a change that removes this
+ * safekeeper is under way, only the silent peer may know that it has ended, so the wait goes on. The wait also applies to a disk
+ * without membership configurations, because an imported timeline gets its first one when a storage controller moves it.
+ * Meanwhile, this function answers peers that are starting and ask the same question.
  */
 async function awaitEnough(
   options: Identified,
@@ -243,7 +246,7 @@ async function awaitEnough(
   }
 }
 
-/** Asks about timelines that no peer has reported. */
+/** Asks the storage controller for the members of the timelines that no peer has reported. */
 async function askController(
   { storageController, own, log }: Options,
   ids: readonly TenantTimelineId[],
@@ -254,10 +257,10 @@ async function askController(
   using timeout = startDeadline(TIMEOUT_MS, "the storage controller's responses", signal);
   try {
     await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
-      // A seal is no replica, and each request takes a tenth of a second of its tenant's limit.
+      // Skip seals. They are no replicas, and the storage controller answers only ten requests a second for each tenant.
       if ((await own.membershipOf(id)) === undefined) return;
       const placement = await storageController.locate(id, timeout.signal);
-      // Generation 1 is also what an imported timeline gets, whoever has it.
+      // Ignore generation 1. The controller also gives it to imported timelines, whichever safekeepers really have them.
       if (placement !== 'NotManaged' && placement.generation > 1) await judge(id, placement);
     });
   } catch (error) {

@@ -31,7 +31,7 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
   /** The pod's annotation as it is now; empty without one. */
   readonly readAnnotation: () => Promise<string>;
   readonly readLedger: () => Promise<LedgerFiles>;
-  /** Who this pod is, as far as it is told. */
+  /** This pod's namespace, name and IP address, as far as the container knows them. */
   readonly address: RosterAddress;
   /** `--id`, for a pod that the operator does not know. */
   readonly id: SafekeeperId | undefined;
@@ -39,20 +39,20 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
   readonly hasPeerFlags: boolean;
   readonly connect: (placement: Placement) => Promise<HttpClient>;
   readonly restore: (placement: Placement, signal: AbortSignal) => Promise<RestoreResult>;
-  /** Gets what would keep this container from refilling the disk. */
+  /** Called with each problem that would keep this container from refilling a lost disk. */
   readonly onProblem: (problem: string) => void;
 }
 
 interface Options extends FollowRosterOptions {
   readonly ledger: MountedLedger;
-  /** Monotonic. From then on DNS stands in for addresses that the operator has not confirmed. */
+  /** The monotonic time from which peers are reached by their DNS names, if the operator has not confirmed their addresses. */
   readonly usesNamesFromMs: number;
 }
 
 const POLL_MS = 250;
 const PEER_CHANGES_MAX = 8;
 const PROBE_TIMEOUT_MS = 2_000;
-/** With these a replica that must not vote may still be in its place. */
+/** Failures that prevent the start, because a replica that must not vote may still be in its place. */
 const DISK_REASONS: ReadonlySet<string | undefined> = new Set(['DiskFailed', 'DiskFull']);
 
 /** Runs `restore` with the id and the peers that the operator names, and again when these change. */
@@ -62,7 +62,8 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
   const options = {
     ...given,
     ledger: new MountedLedger(given.readLedger, given.address.namespace),
-    // A disk in use needs no peer, and DNS may know none before it is ready.
+    // A disk that has timelines never falls back to DNS names: it can start without peers, and DNS may not know a peer that is
+    // not ready yet.
     usesNamesFromMs: contents.kind === 'Timelines' ? Infinity : clock.monotonicMs() + ROSTER_TIMEOUT_MS,
   };
   if (contents.kind === 'Timelines') return await checkUsedDisk(options, contents.count, signal);
@@ -79,8 +80,9 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
 }
 
 /**
- * Only a failing disk keeps the safekeeper from starting. Without its peers the disk is still checked. A seed needs the answers of
- * all peers, and those that the rescue has restarted too get their addresses later. So with seeds it follows the roster.
+ * Checks a disk that already has timelines. Only a failing disk keeps the safekeeper from starting. If the peers cannot be asked,
+ * the disk is checked without them. If a rescue wants seeds, the check begins again whenever the roster changes: a seed needs the
+ * responses of all peers, and peers that the rescue has restarted too get their addresses later.
  */
 async function checkUsedDisk(
   options: Options,
@@ -110,7 +112,10 @@ async function checkUsedDisk(
   return { kind: 'NotNeeded', timelines: count };
 }
 
-/** Waits until there is something else to do, or a person orders the start. Without a roster the flags count. */
+/**
+ * Waits until `planPodStart` no longer says to wait, or a person orders the start. Without a roster, the peers from `--peer` are
+ * used if there are any.
+ */
 async function awaitPlan(options: Options, isUsed: boolean, stop: AbortSignal) {
   const { clock, timeoutMs, hasPeerFlags, startCommand } = options;
   const sinceMs = clock.monotonicMs();
@@ -139,12 +144,13 @@ async function decide(
 ): Promise<PodStartPlan> {
   const id = await idOf(options, roster);
   const start = { ...situation, roster, id, podIp: options.address.podIp };
-  // A disk in use looks only for its own predecessor here. `restore` asks its peers for their ids anyway.
+  // If the disk has timelines, ask only whether an earlier pod of this same safekeeper still runs. `restore` asks the other peers
+  // for their ids later anyway.
   const asked = roster?.peers.filter((peer) => !situation.isUsed || peer.id === id) ?? [];
   if (roster === undefined || asked.length === 0 || isOutdated(roster, start.podIp))
     return planPodStart({ ...start, peers: [] });
   const connecting = options.connect(placementOf(roster, id));
-  // `restore` meets the same problem, and reports it.
+  // If the disk has timelines, ignore a failure to connect here. `restore` meets the same problem later, and reports it.
   await using http = await (situation.isUsed ? connecting.catch(() => undefined) : connecting);
   const peers =
     http === undefined ? [] : await Promise.all(asked.map((peer) => probe(http, peer, roster.isNew, signal)));
@@ -165,10 +171,13 @@ async function probe(http: HttpClient, peer: RosterPeer, isNew: boolean, stop: A
   return { ...peer, response: { id: Number(status.id), isEmpty: isNew && (await listsNothing().catch(() => false)) } };
 }
 
-/** Undefined when the roster changed first. Timelines that are restored by then stay. */
+/**
+ * Runs `restore`, and interrupts it if the roster's id or peers change. It then returns undefined, and the timelines that were
+ * restored until then stay.
+ */
 async function restoreUntilChange(options: Options, roster: Roster | undefined, stop: AbortSignal, isUsed = false) {
   const ended = new AbortController();
-  // A pod that is being added is no reason to begin a long copy again.
+  // Only changes of these fields interrupt the restore. A pod that is merely being added is no reason to begin a long copy again.
   const significant = (each: Roster | undefined) => [
     each?.id,
     each?.memberSets,
@@ -210,13 +219,16 @@ async function place(options: Options, given: Roster | undefined): Promise<Place
   return { ...placement, options: { ...placement.options, readTold } };
 }
 
-/** What the operator has stored counts as all timelines only if this pod can read all of it. */
+/** Reads the ledger. If a part of it cannot be read, the returned roster no longer claims that the ledger has all timelines. */
 async function withLedger(options: Options, roster: Roster) {
   const ledger = await options.ledger.read(roster);
   return { ledger, roster: ledger.isWhole ? roster : { ...roster, storesAllTimelines: false } };
 }
 
-/** A pod that was created while no operator ran has no roster, but it has the ledger. */
+/**
+ * The placement for a pod without a usable roster, such as one that was created while no operator ran. Its peers come from the
+ * flags, and its baselines from the ledger.
+ */
 async function placeByFlags(options: Options, id: number | undefined): Promise<Placement> {
   const unused = parseRoster(await options.readAnnotation());
   const isCopy = unused !== undefined && isForeign(unused, options.address);
@@ -226,13 +238,16 @@ async function placeByFlags(options: Options, id: number | undefined): Promise<P
   return told.timelines.size === 0 ? BY_FLAGS : { ...BY_FLAGS, options: { readTold: async () => told } };
 }
 
-/** The disk knows best, then the operator. */
+/** The safekeeper's id: from the disk, or else from the roster, or else from `--id`. */
 async function idOf({ own, id }: Options, roster: Roster | undefined): Promise<number | undefined> {
   const known = (await own.readId(undefined).catch(() => undefined)) ?? roster?.id ?? id;
   return known === undefined ? undefined : Number(known);
 }
 
-/** Flags know more than an operator that has not seen a timeline yet, or a roster with old addresses. */
+/**
+ * The pod's roster; undefined if it has none that can be used. `--peer` takes precedence over the roster if the operator has not
+ * seen any timeline yet, or if the roster's addresses are out of date.
+ */
 async function readRoster(options: Options): Promise<Roster | undefined> {
   const { readAnnotation, hasPeerFlags, address, clock, usesNamesFromMs } = options;
   const roster = parseRoster(await readAnnotation());

@@ -28,7 +28,7 @@ export interface InstallArchiveOptions extends StageOptions {
   /** Called with the reason of a wait, and with undefined when the wait is over. */
   readonly onWait: (message: string | undefined) => void;
   readonly remoteStorage: RemoteStorage | undefined;
-  /** Term of an own replica in quarantine, in which it may have voted; otherwise 0. */
+  /** The term of this safekeeper's earlier replica in quarantine, which may have voted in that term; 0 if there is none. */
   readonly ownTerm: Term;
   /** Whether a person accepts an archive of any age when every member reports that it has lost the timeline. */
   readonly acceptsAllLost: boolean;
@@ -50,9 +50,9 @@ interface AllLost {
 const ALL_LOST_HINT = 'If nothing newer than this archive is left, install it with --all-lost.';
 
 /**
- * Installs an archive as a replica; the caller holds the pid lock of the data directory. The archive is unpacked while
- * the peers are being read. It may take the place of a copy from the most advanced peer, under the same fence and with
- * the same configuration, if its log does not end before that peer's. Throws what prevents unpacking or installing, or
+ * Installs an archive as a replica; the caller holds the pid lock of the data directory. The archive is unpacked while the peers
+ * are being read. The archive is accepted in place of a copy from the most advanced peer if its log does not end before that
+ * peer's. It needs the same fence as that copy, and gets the same configuration. Throws what prevents unpacking or installing, or
  * the signal's reason.
  */
 export async function installArchive(
@@ -68,7 +68,7 @@ export async function installArchive(
     const decision = await untilAct(options, signal);
     if (decision.kind === 'AllLost') return await installAlone(map, staged, options, signal);
     if (decision.kind !== 'Act') return decision;
-    // Checked before the fence, which would restart a compute's walproposer in vain.
+    // Check the archive's age before the fence, so that no compute's walproposer is restarted for an archive that is too old.
     const behind = archiveBehind(staged, decision.intent.planned, decision.intent.donor);
     if (behind !== undefined) return refused(behind);
     const confirmed = await options.recovery.confirm(decision.intent, signal);
@@ -80,7 +80,10 @@ export async function installArchive(
   }
 }
 
-/** Both may take long, and a failure of one makes the other useless. */
+/**
+ * Unpacks the archive and reads the peers at the same time, because both may take long. If one of the two fails, the other is
+ * stopped.
+ */
 async function stageWhileAsking(
   map: TimelineMap,
   opened: OpenedArchive,
@@ -89,7 +92,7 @@ async function stageWhileAsking(
 ): Promise<{ readonly kind: 'Staged'; readonly staged: StagedArchive } | Refusal> {
   const stop = new AbortController();
   const both = AbortSignal.any([signal, stop.signal]);
-  // The rest of the archive may be long, or never arrive.
+  // Close the archive at once when stopping, because the rest of it may be long, or may never arrive.
   stop.signal.addEventListener('abort', () => opened[Symbol.dispose](), { once: true });
   const stopOnError = (error: unknown): never => {
     stop.abort(error);
@@ -108,7 +111,7 @@ async function stageWhileAsking(
   if (staged.status === 'fulfilled') await staged.value[Symbol.asyncDispose]();
   if (asked.status === 'fulfilled' && asked.value.kind === 'Refused') return asked.value;
   signal.throwIfAborted();
-  // The first failure has stopped the other one.
+  // Throw the first failure. The other task has failed only because that failure stopped it.
   throw stop.signal.reason;
 }
 
@@ -140,7 +143,10 @@ async function untilAct(
   }
 }
 
-/** The members were read just before. They have no term any more, so the clock alone gives one above all votes. */
+/**
+ * Installs the archive after all members have just reported that they lost the timeline. No member knows a term any more, so the
+ * new term is derived from the clock, which puts it above all earlier votes.
+ */
 async function installAlone(
   map: TimelineMap,
   staged: StagedArchive,
@@ -163,7 +169,7 @@ async function installAlone(
   return { kind: 'Installed', timeline: await installStaged(map, staged, promise, signal) };
 }
 
-/** The final read was milliseconds ago. The archive must hold at least what a copy would have held. */
+/** Installs the archive right after the final read of the peers, if it has at least the WAL that a copy from the donor would have. */
 async function conclude(
   map: TimelineMap,
   staged: StagedArchive,
@@ -199,8 +205,8 @@ function refused(message: string): Refusal {
 }
 
 /**
- * Asks the peers for their ids until all have responded. Each gets one request that needs the token for all timelines,
- * because a refused token does not get better by waiting. Throws a Failure `CredentialsInvalid` or
+ * Asks the peers for their ids until all have responded. Each peer also gets one request that needs a token valid for all
+ * timelines. So a wrong token fails at once, instead of causing a useless wait. Throws a Failure `CredentialsInvalid` or
  * `SafekeeperIdConflict`.
  */
 export function introduceTo(peers: Peers): (signal: AbortSignal) => Promise<void> {

@@ -11,7 +11,10 @@ import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 export interface KnownTimeline extends TenantTimelineId {
   /** Sorted by id. */
   readonly listedBy: readonly SafekeeperId[];
-  /** A peer, a list or the storage controller says that it belongs here. */
+  /**
+   * Whether the timeline is explicitly wanted here: a person's or the storage controller's list names it, or its replica needs a
+   * repair.
+   */
   readonly isNamed: boolean;
   /**
    * The furthest WAL that a peer reports, and the LSN that it knows all members to have; 0 when no peer reports any.
@@ -21,23 +24,30 @@ export interface KnownTimeline extends TenantTimelineId {
   /** WAL to copy: the most that a peer reports, or 0. */
   readonly walBytes: number;
   /**
-   * Whether all peers that have it reported its activity, and at least one has it. Then its status need not be read.
+   * Whether at least one peer has the timeline, and each such peer has reported its positions and computes. Its status then need
+   * not be read.
    */
   readonly isReported: boolean;
   /**
-   * It has a membership generation, so a replica that a compute creates again where it is missing does not vote.
-   * Undefined when no peer has reported on it.
+   * Whether the timeline has a membership generation; undefined when no peer has reported on it. With a generation, a missing
+   * replica that a compute creates again cannot vote.
    */
   readonly hasGeneration: boolean | undefined;
-  /** No holder can be an outdated leftover: all have the same WAL, or all have a compute. */
+  /**
+   * Whether the peers that have the timeline all have the same WAL, or all have a compute. None of their replicas is then merely
+   * left over from a move.
+   */
   readonly isInStep?: boolean;
 }
 
 /** Source of the timelines that belong here. */
 export type TimelineSource =
-  /** The timelines of the peers; with `only` no others than these. */
+  /** The timelines that the peers list. If `only` is set, all others are left out. */
   | { readonly kind: 'Peers'; readonly only?: ReadonlySet<string> }
-  /** A complete list from elsewhere; it is read once. `NotOffered`: there is none, and the peers' timelines count. */
+  /**
+   * A complete list from a person or the storage controller, which is read once. `NotOffered` means that there is no such list,
+   * so the peers' timelines are used.
+   */
   | {
       readonly kind: 'List';
       readonly read: (signal: AbortSignal) => Promise<readonly TenantTimelineId[] | 'NotOffered'>;
@@ -47,18 +57,21 @@ export interface InventoryOptions {
   readonly source: TimelineSource;
   readonly peers: Peers;
   readonly ownId: SafekeeperId;
-  /** Whether a peer that does not respond has a disk. One without has no timelines. */
+  /** Whether a peer that does not respond has a disk. A peer without a disk has no timelines. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
 }
 
-/** Activity of a timeline on one peer, without texts: they would keep the peer's whole response in memory. */
+/**
+ * A timeline's positions and computes on one peer. It has no strings, because a string that is cut from the peer's response would
+ * keep that whole response in memory.
+ */
 interface Activity extends Omit<TimelineActivity, keyof TenantTimelineId | 'membership'> {
   readonly generation: Generation;
-  /** Whether the configuration has this safekeeper. */
+  /** Whether the timeline's configuration names this safekeeper as a member. */
   readonly isOurs: boolean;
 }
 
-/** Responses of one peer: its list of timelines, and their activity if it has that API. */
+/** Responses of one peer: its list of timelines, and their positions and computes if the peer has an API for those. */
 interface PeerView {
   readonly timelines: ReadonlyMap<string, TenantTimelineId>;
   readonly activity: ReadonlyMap<string, Activity>;
@@ -92,7 +105,7 @@ export class Inventory {
     return [...silent.map(describeUnreachablePeer), ...problems];
   }
 
-  /** What the peers have said; a complete list from elsewhere says more. */
+  /** How many peers have listed timelines, and whether the result is complete. A complete list from elsewhere counts as one such peer. */
   get hearsay(): Omit<Hearsay, 'expectsTimelines'> {
     const { peers } = this.options;
     const sizes = this.list === undefined ? [...this.views.values()].map(({ timelines }) => timelines.size) : [1];
@@ -101,19 +114,22 @@ export class Inventory {
     return { holderCount, otherCount, isComplete: this.missing.length === 0 };
   }
 
-  /** Gives up the list that does not come. The peers' timelines count from the next scan on. */
+  /**
+   * Stops waiting for a list that could not be read, and uses the peers' timelines from the next scan on. Returns false if no
+   * list was awaited.
+   */
   doWithoutList(): boolean {
     if (this.source.kind === 'Peers' || this.list !== undefined) return false;
     this.source = { kind: 'Peers' };
     return true;
   }
 
-  /** A timeline that is owed whether or not a peer lists it. Later scans leave it out. */
+  /** Describes a timeline that this safekeeper should have, whether or not a peer lists it. Later scans do not return it again. */
   claim({ tenantId, timelineId }: TenantTimelineId): KnownTimeline {
     return this.describe({ tenantId, timelineId }).known;
   }
 
-  /** Number of timelines that the last scan left out. */
+  /** Number of timelines that the last scan left out, because they belong to other safekeepers. */
   get ofOthers(): number {
     return this.othersCount;
   }
@@ -134,7 +150,7 @@ export class Inventory {
     return this.takeNew();
   }
 
-  /** One peer that refuses the token counts as unreachable. When all of them do, waiting is useless. */
+  /** Throws if all peers refuse the token, because waiting is then useless. A single peer that refuses it counts as unreachable. */
   private requireToken(): void {
     const problems = [...this.options.peers.silent.map(({ problem }) => problem), ...this.problems.values()];
     if (this.views.size > 0 || problems.length === 0 || !problems.every(isRefusal)) return;
@@ -240,7 +256,10 @@ async function readTimelines({ client }: Peer, signal: AbortSignal): Promise<Map
   return timelines;
 }
 
-/** Optional: without it timelines are restored in any order, and more statuses have to be read. */
+/**
+ * Reads the positions and computes of all timelines of a peer. If that fails, the result is empty: timelines are then restored in
+ * any order, and more statuses have to be read.
+ */
 async function readActivity(
   { client }: Peer,
   ownId: SafekeeperId,

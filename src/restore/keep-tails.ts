@@ -13,13 +13,13 @@ import type { Spare, Tail } from './tail-files.ts';
 type Options = Pick<RestoreOptions, 'http' | 'log'> & { readonly own: StoppedSafekeeper };
 
 const CONCURRENCY = 8;
-/** For all requests together. Without a response the tail is copied. */
+/** The timeout for all requests to the peers together. A tail about which no peer has responded is copied. */
 const TAILS_TIMEOUT_MS = 3_000;
 
 /**
- * Copies WAL to quarantine that a compute may truncate and no peer knows to be committed ("The last copy stays" in
- * docs/internals/starts.md). `ids` are the replicas that the safekeeper starts with. Returns those that must not start, because
- * a peer contradicts them and the copy has failed. Throws only the signal's reason.
+ * Copies each tail to quarantine that no peer knows to be committed, because a compute may truncate it ("The last copy stays" in
+ * docs/internals/starts.md). `ids` are the replicas that the safekeeper starts with. Returns those that must be sealed, because a
+ * peer has other WAL in place of their tail, and the tail could not be copied. Throws only the signal's reason.
  */
 export async function keepTails(
   options: Options,
@@ -45,7 +45,8 @@ export async function keepTails(
       return [tail];
     }
   }).then((all) => all.flat());
-  // An earlier spare is still needed if the tail is the same, or could not be copied now.
+  // A *spare* is the copy of an unconfirmed tail. One from an earlier start is still needed if the tail is unchanged, or could
+  // not be copied now.
   const needed = new Set(endangered.filter(({ state }) => state === 'Unconfirmed').map(keyOf));
   const failed = new Set(uncopied.map(({ id }) => formatTenantTimelineId(id)));
   for (const spare of spares)
@@ -69,7 +70,10 @@ async function judge({ http }: Options, tails: readonly Tail[], peerUrls: readon
   return judged;
 }
 
-/** The spare of an earlier start goes if the replica still has that WAL. Otherwise it may be the last copy. */
+/**
+ * Deletes the copy of a tail that an earlier start has made, if the replica still has that WAL. Otherwise the copy is kept,
+ * because it may be the last one.
+ */
 async function settle({ own, log }: Options, spare: Spare, signal: AbortSignal): Promise<void> {
   const replica = await own.statusOf(spare.id, spare.status.flushLsn, signal);
   try {

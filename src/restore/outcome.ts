@@ -11,11 +11,11 @@ export type TimelineOutcome =
       /** New path of the bad replica that was moved away, if there was one. */
       readonly setAside: string | undefined;
     }
-  /** It was there and whole. */
+  /** The replica was already on the disk, and intact. */
   | { readonly kind: 'Kept' }
   /** This safekeeper is not a member, or the timeline was deleted. */
   | { readonly kind: 'NotOurs' }
-  /** Restoring it would be unsafe; you have to decide. */
+  /** Restoring the replica would be unsafe, so a person has to decide. */
   | { readonly kind: 'Refused'; readonly reason: string; readonly message: string }
   /** All attempts failed. */
   | { readonly kind: 'Failed'; readonly reason: string; readonly message: string };
@@ -43,15 +43,15 @@ export interface RestoreSummary {
   readonly onDisk: number;
   /** Timelines that were not tried, because the time was up or nothing could be written. */
   readonly untried: number;
-  /** Timelines that a start waits for, unless it seals them. */
+  /** The number of incomplete timelines that keep the safekeeper from starting, unless they are sealed. */
   readonly keepingFromStart: number;
   /** Timelines that are sealed, if any. */
   readonly sealed?: number;
-  /** Why there may be more timelines than these; empty when there are not. */
+  /** Why there may be more timelines than the ones counted here; empty if all are known. */
   readonly unknown: readonly string[];
   /** Whether a timeline may be missing that no peer has reported. */
   readonly mayLackMore: boolean;
-  /** Why it ended early, if it did. */
+  /** Why the restore ended early, if it did. */
   readonly stopped: Stop | undefined;
   /** Bytes of files that were copied. */
   readonly bytes: number;
@@ -60,26 +60,29 @@ export interface RestoreSummary {
   readonly departed?: number;
   /** The first missing timelines, at most {@link LACKING_MAX}. */
   readonly lacking: readonly Lacking[];
-  /** Only the command line says that this safekeeper is a member; a mistyped id would look the same. */
+  /** Set if nothing but the command line says that this safekeeper is a member, so that a mistyped id would go unnoticed. */
   readonly hasUnconfirmedId?: true;
   /**
-   * Everything requested is restored, but an earlier run covered something else, so the data directory still counts as
-   * incomplete.
+   * Set if all requested timelines are restored, but an earlier, unfinished run was asked for other timelines, so that the data
+   * directory still counts as incomplete.
    */
   readonly leavesMark?: true;
   /**
-   * Why the safekeeper starts although timelines are missing: the operator can restore them, or a person ordered it.
-   * `Unrepaired`: the disk was in use, and its other timelines have to serve.
+   * Why the safekeeper starts although timelines are missing: `LeftToOperator`, the operator can restore them; `Ordered`, a
+   * person has ordered the start; `Unrepaired`, the disk was in use, and its other timelines need the safekeeper.
    */
   readonly starts?: 'LeftToOperator' | 'Ordered' | 'Unrepaired';
 }
 
 export const LACKING_MAX = 1_000;
 
-/** `NoneOurs`: all timelines belong to others. A new safekeeper sees that, and one with a wrong id. */
+/**
+ * How much was restored. `NoneOurs` means that all timelines belong to other safekeepers, which happens if this safekeeper is new
+ * or was given a wrong id.
+ */
 export type Verdict = 'Everything' | 'NoneOurs' | 'Part' | 'Nothing' | 'Refused';
 
-/** A restore is incomplete also when a peer did not report its timelines. */
+/** Whether nothing is missing. A restore is also incomplete if a peer did not list its timelines. */
 export function isComplete({ refused, failed, untried, unknown, stopped }: RestoreSummary): boolean {
   return refused + failed + untried + unknown.length === 0 && stopped === undefined;
 }

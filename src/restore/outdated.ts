@@ -9,7 +9,7 @@ type Options = Pick<RestoreOptions, 'readTold' | 'safekeeperId' | 'log'> & { rea
 
 const READ_CONCURRENCY = 8;
 
-/** Adds the replicas on the disk that the operator's baseline proves to be outdated. */
+/** Adds to `faults` the replicas on the disk that the operator's baseline proves to be outdated. */
 export async function addOutdated(options: Options, faults: Faults, signal: AbortSignal): Promise<void> {
   const { own, readTold, log } = options;
   const told = ((await readTold?.()) ?? NOTHING_TOLD).timelines;

@@ -26,8 +26,8 @@ export function ownStatus({ controlFile, flushLsn }: Pick<Timeline, 'controlFile
 }
 
 /**
- * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/internals/histories.md). The
- * rules then decide by their statuses.
+ * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/internals/histories.md). If it may,
+ * the caller reads the peers' statuses of this timeline to be sure.
  */
 export function mayBeHollow({ flushLsn }: Timeline, known: KnownTimeline): boolean {
   return !known.isReported || looksHollow(flushLsn, known);

@@ -38,7 +38,7 @@ interface PeerResponse {
   readonly body: unknown;
 }
 
-/** What the disk of a safekeeper says about its timelines, while its restore still looks for old replicas. */
+/** What `restore` can tell its peers from the disk alone, while it still checks which timelines have moved away. */
 export interface DiskContents {
   readonly safekeeperId: SafekeeperId;
   /** Configurations of all timelines with a readable control file. */
@@ -46,8 +46,8 @@ export interface DiskContents {
 }
 
 /**
- * Serves the same request of peers that start at the same time, for example after a power cut: nobody would respond
- * otherwise, and each would wait for the others.
+ * Answers peers that ask for the membership configurations on this disk. That is needed when several safekeepers start at the
+ * same time, for example after a power cut. Otherwise nobody would respond, and each would wait for the others.
  */
 export function answerFromDisk(contents: DiskContents): RequestListener {
   let dump: Promise<unknown> | undefined;
@@ -82,7 +82,7 @@ export function answerFromDisk(contents: DiskContents): RequestListener {
   };
 }
 
-/** Undefined when the address cannot be used. */
+/** Starts a server at the safekeeper's own address. Undefined when that address cannot be used. */
 export async function answerAt(
   address: PeerServerAddress,
   listener: RequestListener,
@@ -114,10 +114,10 @@ function tlsOf({ tls }: PeerServerAddress): Pick<ListenOptions, 'tls'> {
 }
 
 /**
- * Serves the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
- * the timelines on its disk. This way safekeepers that wait for each other learn whether any of them has one. The status
- * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
- * get 503, as from a safekeeper that is starting.
+ * Answers the `restore` of other safekeepers, at the address of our own safekeeper, which does not run yet. It reports the
+ * safekeeper's id and the timelines on its disk. So safekeepers that wait for each other learn whether any of them has a
+ * timeline. The status of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other
+ * requests get 503, as from a safekeeper that is starting.
  */
 export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId) => boolean): RequestListener {
   const onDisk = () => [...map.list(), ...map.unloaded].map(({ id }) => id);
@@ -139,7 +139,7 @@ export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId
     });
   return (request, response) => {
     const { status, body } = answerOf(router, request);
-    // The next request may be for the safekeeper itself.
+    // Close the connection, because the next request may be meant for the safekeeper itself, once that has started.
     response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
     response.end(stringifyLosslessJson(body));
   };
@@ -159,7 +159,7 @@ function answerOf(
   return match === undefined ? notFound('no such path') : match.handler(match.params);
 }
 
-/** With the messages of safekeepers. */
+/** Responds "not found" or "deleted", in the same words as a real safekeeper. */
 function timelineAnswer(map: TimelineMap, id: TenantTimelineId): PeerResponse {
   const isDeleted = map.find(id).kind === 'Deleted';
   const msg = `NotFound: timeline ${formatTenantTimelineId(id)} ${isDeleted ? 'deleted' : 'not found'}`;

@@ -6,7 +6,7 @@ import type { HttpClientOptions } from '../http/client.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { knowsAllTimelines, parseName } from './told.ts';
 
-/** Who a safekeeper is and where its peers are, as options that replace those of the command line. */
+/** A safekeeper's id and the addresses of its peers, as options that replace those of the command line. */
 export interface Placement {
   readonly options: Partial<
     Pick<
@@ -23,7 +23,7 @@ export const BY_FLAGS: Placement = { options: {}, connection: {} };
 export function placementOf(roster: Roster, id: number | undefined): Placement {
   const peers = roster.peers
     .filter((peer) => peer.id === undefined || peer.id !== id)
-    // A peer without a pod counts as unreachable, not as absent.
+    // A peer without a pod gets an address that never resolves, so that it counts as unreachable instead of being left out.
     .map((peer, index) => ({ ...peer, url: peer.url ?? `http://safekeeper-${peer.id ?? `unknown-${index}`}.invalid` }));
   const { serverName } = roster;
   const repair = roster.repair?.flatMap((name) => parseName(name) ?? []) ?? [];
@@ -41,7 +41,10 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
   };
 }
 
-/** Whether the peer may have timelines that nobody else names. One that starts after this pod would be awaited for good. */
+/**
+ * Whether `restore` waits for the peer, because it may have timelines that nobody else names. If the operator knows all
+ * timelines, a peer that starts only after this pod is not awaited, because that wait would never end.
+ */
 export function isAwaited(roster: Roster, { isSpare, startsLater }: RosterPeer): boolean {
   const namesAll = roster.id !== undefined && roster.isComplete && knowsAllTimelines(roster);
   return isSpare !== true && !(startsLater === true && namesAll);

@@ -12,12 +12,15 @@ import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 
-/** A person may have moved a timeline there, or a whole tenant. */
+/** How many levels of directories in quarantine are searched. A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;
 
 /** Marks the copy of a replica's tail, which is no whole replica. */
 export const TAIL_SUFFIX = '.tail';
-/** The same, while nothing shows that the replica will lose that WAL. The next start decides, so no person is told. */
+/**
+ * Marks the copy of a tail that was made only as a precaution. The next start deletes or keeps that copy, so it is not reported
+ * to people.
+ */
 export const SPARE_SUFFIX = '.spare';
 
 /** Marks a replica in quarantine whose replacement may not be in place yet. */
@@ -25,8 +28,9 @@ const REPLACING_SUFFIX = '.replacing';
 const REPLACING = /^([0-9a-f]{32})_([0-9a-f]{32})_[0-9]+\.replacing$/;
 
 /**
- * Moves a replica to quarantine, has `install` put the new replica in place, and returns the old one's path; a seal is
- * not kept. A failure moves it back. After a crash {@link settleReplacements} does.
+ * Moves a replica to quarantine, has `install` put the new replica in place, and returns the old replica's path. A seal is
+ * deleted instead of kept. If `install` fails, the old replica is moved back. After a crash, {@link settleReplacements} moves it
+ * back.
  */
 export async function replaceReplica(
   map: TimelineMap,
@@ -43,7 +47,7 @@ export async function replaceReplica(
   return wasSeal ? undefined : path;
 }
 
-/** The same for a directory that nobody has loaded. */
+/** Like {@link replaceReplica}, for a timeline's directory that has not been loaded. */
 export async function replaceDirectory(
   files: FileSystem,
   dataDirectory: string,
@@ -103,8 +107,8 @@ export async function moveToQuarantine(
 }
 
 /**
- * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. The new replicas must not vote in
- * these again ("Old votes" in docs/internals/recovery.md). The control files identify the timelines, not the names of
+ * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. The new replicas must not vote in those
+ * terms again ("Old votes" in docs/internals/recovery.md). The control files identify the timelines, not the names of
  * directories; unreadable ones are ignored. Throws a Failure `DiskFailed` when a directory cannot be read.
  */
 export async function readQuarantinedTerms(files: FileSystem, dataDirectory: string): Promise<Map<string, Term>> {
@@ -122,7 +126,7 @@ export async function readQuarantinedTerms(files: FileSystem, dataDirectory: str
   return terms;
 }
 
-/** What was set aside on this disk, and the size of its files. Undefined when there is nothing. */
+/** The number of entries in quarantine, and the size of their files. Undefined when there is nothing. */
 export async function measureQuarantine(
   files: FileSystem,
   dataDirectory: string,

@@ -16,7 +16,7 @@ export interface RecordCheckOptions {
   readonly source: WalSource;
   readonly safekeeperId: SafekeeperId | undefined;
   readonly buffers: WalBuffers;
-  /** Asked before each segment. */
+  /** Called before each segment is read. The check ends when it returns false. */
   readonly hasTime: () => Promise<boolean>;
   readonly signal: AbortSignal;
 }
@@ -41,7 +41,7 @@ export async function inspectInTime(options: RecordCheckOptions): Promise<readon
         errors.push(error);
         throw error;
       });
-      // Only consecutive ones can be judged together.
+      // Keep only stretches of WAL that follow each other without a gap, because only those can be judged together.
       if ((stretches.at(-1)?.limitLsn ?? stretch.startLsn) === stretch.startLsn) {
         stretches.push(stretch);
         checked.push(result);

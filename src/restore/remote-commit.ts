@@ -24,7 +24,7 @@ export async function hasPageserverCommit(
   history: History | undefined,
 ): Promise<boolean> {
   if (seed.lastCommitUs === undefined) return true;
-  // The search goes backwards, and a record's header may lie in two pieces.
+  // Keep the previous piece of WAL cached as the search goes backwards, because a record's header may span two pieces.
   const pieces = new Map<bigint, Promise<Uint8Array>>();
   const readByte = async (position: Lsn) => {
     const from = lsn(position - (position % PIECE_BYTES));

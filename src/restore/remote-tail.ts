@@ -17,11 +17,14 @@ import { findReplacedLsn } from './replaced-segment.ts';
 export interface RemoteTail {
   /** End of its last whole record. */
   readonly endLsn: Lsn;
-  /** Set if it ends in a partial segment. A safekeeper finds only the whole ones by itself. */
+  /**
+   * The partial segment in which that WAL ends, if any. `restore` has to write it to the disk, because a safekeeper finds only
+   * whole segments by itself.
+   */
   readonly lastSegment: SegmentFile | undefined;
 }
 
-/** Undefined when there is none. Failures are those of the remote storage. */
+/** Looks for WAL in remote storage that continues the seed; undefined when there is none. Throws if remote storage cannot be read. */
 export type FindRemoteTail = (
   id: TenantTimelineId,
   seed: Seed,
@@ -35,7 +38,7 @@ const segmentOf = (position: Lsn) => segmentNumber(position, SEGMENT_BYTES);
 const startOf = (position: Lsn) => segmentStart(segmentOf(position), SEGMENT_BYTES);
 const offsetOf = (position: Lsn) => Number(position - startOf(position));
 
-/** Checks every record, and writes nothing. */
+/** Finds the WAL in remote storage that continues the seed. It checks every WAL record, and writes nothing. */
 export async function findRemoteTail(
   storage: RemoteStorage,
   ...[id, seed, baseline, signal]: Parameters<FindRemoteTail>
@@ -53,7 +56,7 @@ export async function findRemoteTail(
     const wal = { fromLsn, toLsn: segmentLsn, walSegmentSize: SEGMENT_BYTES, partial };
     const objects = new UploadedObjects(storage, id, wal, signal);
     if (replacedLsn === undefined || (await isFromBefore(objects, segmentLsn, baseline))) return false;
-    // A damaged upload differs too.
+    // A damaged partial segment would differ too, so require that its records are valid past the first difference.
     return (await verify(objects, seed.lsn, partial.flushLsn)).endLsn > replacedLsn;
   };
   let toLsn = ranges.find((range) => range.fromLsn <= seed.lsn && seed.lsn < range.toLsn)?.toLsn ?? fromLsn;
@@ -69,7 +72,7 @@ export async function findRemoteTail(
     toLsn = fromLsn;
   const stored = { ...uploaded, toLsn };
   const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
-  // Earlier than their end if one of them is damaged, or of another history.
+  // Where the usable whole segments end. That is before `toLsn` if one of them is damaged, or belongs to another history.
   const lastLsn = minLsn(toLsn, startOf(whole.breaks[0]?.lsn ?? toLsn));
   let best: { readonly endLsn: Lsn; readonly objects?: UploadedObjects } = { endLsn: whole.endLsn };
   for (const partial of logs.filter(({ flushLsn }) => startOf(flushLsn) === lastLsn)) {
@@ -89,8 +92,8 @@ async function tailOf(storage: RemoteStorage, endLsn: Lsn, partial: UploadedObje
 }
 
 /**
- * Terms may begin anew when a timeline does, so they do not show every upload from before that. But the first segment of the
- * new replicas has nothing but page headers before their start.
+ * Whether a segment was uploaded before the timeline began again. Its term does not always show that, because terms may start
+ * over too. But in the first segment of the new replicas, everything before their start is zero, except for page headers.
  */
 async function isFromBefore(objects: UploadedObjects, segmentLsn: Lsn, baseline: Baseline | undefined) {
   if (baseline === undefined || (baseline.rescue ?? baseline.replacedBytes) === undefined) return false;
@@ -101,7 +104,10 @@ async function isFromBefore(objects: UploadedObjects, segmentLsn: Lsn, baseline:
   return bytes.some((byte, at) => byte !== 0 && (start + at) % WAL_PAGE_BYTES >= LONG_PAGE_HEADER_BYTES);
 }
 
-/** With zeros after `endLsn`, because a safekeeper takes every record that it finds there. */
+/**
+ * Reads the last segment up to `endLsn`. The rest is filled with zeros, because a safekeeper would accept any WAL record that it
+ * found there.
+ */
 async function readLastSegment(storage: RemoteStorage, objects: UploadedObjects, endLsn: Lsn): Promise<SegmentFile> {
   const [segment, end] = [segmentOf(endLsn), offsetOf(endLsn)];
   const name = partialSegmentFileName(segment, SEGMENT_BYTES);

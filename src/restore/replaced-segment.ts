@@ -5,14 +5,15 @@ import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import { remoteObjectKey } from '../safekeeper/control-file/uploaded-segment.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 
-// A timeline that went on in the middle of a segment leaves the whole segment of its old history in remote storage, until it has
-// filled its own. The records in there are sound, and its name has no term.
+// Detects a whole segment in remote storage that belongs to a replaced history. If a timeline begins a new history in the middle
+// of a segment, the old history's segment stays in remote storage until the new history has filled that segment too. The old
+// segment is hard to recognize: its WAL records are valid, and its name has no term.
 
 const PIECE_BYTES = 1024 * 1024;
 
 /**
  * The first position from `fromLsn` on at which the committed WAL of a partial segment differs from the whole segment of the same
- * number. Undefined without one, and when the whole segment is the later upload.
+ * number. Undefined if they do not differ, or if the whole segment was uploaded after the partial one.
  */
 export async function findReplacedLsn(
   storage: RemoteStorage,

@@ -22,13 +22,16 @@ export interface Fault {
 export interface ReplicaCheckOptions {
   readonly id: TenantTimelineId;
   readonly source: WalSource;
-  /** Larger than a control file and than the smallest segment. */
+  /** A buffer for reading. It must be larger than any control file, and larger than the smallest possible segment. */
   readonly buffer: Buffer;
   readonly hasTime: () => Promise<boolean>;
   readonly signal: AbortSignal;
 }
 
-/** A quick look at a stopped replica's committed WAL, for which every start has time. What follows it may be torn by a crash, which is no damage. */
+/**
+ * A check of a stopped replica's committed WAL that is quick enough for every start. WAL after the commit position is not
+ * checked, because a crash may leave it half written, which is no damage.
+ */
 export class ReplicaCheck {
   private readonly options: ReplicaCheckOptions;
 
@@ -84,7 +87,7 @@ export class ReplicaCheck {
     return undefined;
   }
 
-  /** Without the first segments of a copied timeline, which only remote storage has. */
+  /** The required segments that should be on the disk. A copied replica may lack its first segments, which only remote storage has. */
   private async onDisk(controlFile: ControlFile, required: SegmentRange): Promise<SegmentRange> {
     for (const first of segmentsOf(required)) {
       if (first === required.last || !mayBeOnlyUploaded(controlFile, first)) return { ...required, first };
@@ -94,7 +97,10 @@ export class ReplicaCheck {
     return required;
   }
 
-  /** A safekeeper creates a removed segment again, with zeros up to where it continues. */
+  /**
+   * Says what is wrong with one segment, if anything. It also looks for zeros in place of the first record, because a safekeeper
+   * creates a deleted segment again, with zeros up to where it goes on writing.
+   */
   private async probeSegment(controlFile: ControlFile, segment: SegmentNumber): Promise<string | undefined> {
     const { source, buffer } = this.options;
     const { walSegmentSize } = controlFile.server;
@@ -104,14 +110,18 @@ export class ReplicaCheck {
     if ((await file.readAt(buffer.subarray(0, 2), walSegmentSize - 1)) !== 1)
       return `${name()} does not have ${walSegmentSize} bytes`;
     const { startLsn, endLsn } = recordRange(controlFile, segment, controlFile.commitLsn);
-    // A smaller file may lie wholly after a switch record.
+    // Do not look for zeros in segments that are smaller than usual: after a WAL switch record, such a file may rightly have only
+    // zeros.
     if (startLsn >= endLsn || walSegmentSize < CLUSTER_SEGMENT_BYTES) return undefined;
     await file.readAt(buffer.subarray(0, 4), Number(startLsn % BigInt(walSegmentSize)));
     return buffer.readUInt32LE(0) === 0 ? `${name()} has a hole at ${formatLsn(startLsn)}` : undefined;
   }
 }
 
-/** The first finding that calls for a copy. A mere possibility would cost one at every start, so it counts only if `isThorough`. */
+/**
+ * The first finding for which the replica has to be replaced. A finding that only may be damage counts only if `isThorough` is
+ * set, because it would otherwise cause a copy at every start.
+ */
 export function faultAmong(findings: readonly TimelineFinding[], isThorough: boolean): Fault | undefined {
   const found = findings.find(
     (each) => needOfCopy(each) === 'Certain' || (isThorough && needOfCopy(each) !== undefined),

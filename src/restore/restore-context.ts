@@ -36,7 +36,7 @@ export interface RestoreContext {
   readonly attemptsMax: number;
   readonly stallTimeoutMs: number;
   readonly rate?: RateLimit | undefined;
-  /** An entry goes when its replica is replaced. */
+  /** The bad replicas on the disk. An entry is removed once its replica is replaced. */
   readonly faults: Faults;
   readonly readOwnership: (
     id: KnownTimeline,
@@ -44,7 +44,7 @@ export interface RestoreContext {
     signal: AbortSignal,
   ) => Promise<OwnershipEvidence | 'NotConfigured'>;
   readonly space: DiskSpace;
-  /** Call it before writing to the data directory. */
+  /** Writes this safekeeper's id into the data directory. Call it before writing anything else there. */
   readonly claimDirectory: () => Promise<void>;
   /** Limits the copies that one donor sends at once. */
   readonly permitsOf: (donor: SafekeeperId) => Semaphore;
@@ -58,7 +58,7 @@ export interface RestoreContext {
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
   readonly findRemoteTail?: FindRemoteTail | undefined;
-  /** Limits the probes of remote storage, each of which holds a segment in memory until it is planted. */
+  /** Limits how many searches for WAL in remote storage run at once. Each holds a segment in memory until its replica is written. */
   readonly probes: Semaphore;
   readonly clock: Clock;
   readonly log: Logger;

@@ -21,19 +21,22 @@ import type { SealReport } from '../api/roster.ts';
 /** What the operator knows of one timeline. */
 export interface ToldTimeline {
   readonly id: TenantTimelineId;
-  /** Undefined while they are not known. */
+  /** The timeline's members; undefined while they are not known. */
   readonly members: readonly SafekeeperId[] | undefined;
   readonly hasGeneration: boolean;
   readonly isDeleted: boolean;
   /** Whether a rescue may have excluded members, which then respond "deleted". */
   readonly needsSeeds: boolean;
-  /** Its baseline, and what each member had committed. Unpacked on demand: there may be 100,000. */
+  /** The timeline's baseline, and what each member had committed. They are unpacked on demand, because there may be 100,000 timelines. */
   readonly positions: () => Positions;
-  /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */
+  /**
+   * Whether this safekeeper replaces another one (`spec.replace`). It then gets its first copy from the operator, which first
+   * makes sure that the replaced safekeeper is gone.
+   */
   readonly isSuccessor: boolean;
   /** Id of the proposal for which a person has accepted the loss of WAL. */
   readonly acceptedLoss: string | undefined;
-  /** What a rescue puts in place of the replica, if no copy. */
+  /** The seed that a rescue puts in place of the replica; undefined if the replica is to be copied. */
   readonly seed: Seed | undefined;
 }
 
@@ -46,67 +49,70 @@ export interface Told {
 export const NOTHING_TOLD: Told = { timelines: new Map(), expectsTimelines: false };
 
 export interface RestoreOptions {
-  /** Absolute; the directory must exist. */
+  /** An absolute path. The directory must exist. */
   readonly dataDirectory: string;
   /** Needed only while the data directory has no `safekeeper.id`. */
   readonly safekeeperId: SafekeeperId | undefined;
-  /** With `OnlyIfEmpty` a disk that has timelines always starts, unless an earlier restore was incomplete. */
+  /** With `OnlyIfEmpty`, a safekeeper whose disk has timelines always starts, unless an earlier restore was incomplete. */
   readonly mode: 'OnlyIfEmpty' | 'Missing';
   readonly replaceHollow: boolean;
   /** URLs of all other safekeepers, with scheme, each once. */
   readonly peerUrls: readonly string[];
   /** Whether a peer that does not respond has a disk. A peer without one is not waited for. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
-  /** Address at which the safekeeper will listen. Peers that are being restored, too, get responses there. */
+  /** Address at which the safekeeper will listen. Until then `restore` listens there, to answer peers that are also being restored. */
   readonly ownAddress?: PeerServerAddress | undefined;
   readonly onPartial: OnPartial;
-  /** An operator restarts the safekeeper to replace its seals. */
+  /** Whether an operator will restart the safekeeper to replace its seals. */
   readonly isManaged?: boolean;
-  /** Some peers start only after this safekeeper. */
+  /** Whether some peers start only after this safekeeper has started. */
   readonly holdsUpPeers?: boolean;
   /** What an operator knows of the timelines now. */
   readonly readTold?: () => Promise<Told>;
-  /** Gets what is sealed when the safekeeper starts. */
+  /** Called with the timelines that are sealed when the safekeeper starts. */
   readonly onSealed?: (seals: SealReport) => void;
-  /** Gets the outcome of each run: undefined if nothing is left. */
+  /** Called after each run with the reason why timelines are still incomplete, or with undefined if none is. */
   readonly onFailure?: (failure: RestoreFailure | undefined) => void;
   /** Command by which a user starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
-  /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/recovery.md). */
+  /**
+   * If set, only timelines that the storage controller assigns to this safekeeper are restored ("No resurrection" in
+   * docs/internals/recovery.md).
+   */
   readonly storageController: StorageControllerClient | undefined;
   /**
-   * Reads a person's list, which replaces the peers' and the storage controller's. Called only when there is something
-   * to do.
+   * Reads a person's list of timelines, which replaces the lists of the peers and the storage controller. Called only when there
+   * is something to do.
    */
   readonly readList: ((signal: AbortSignal) => Promise<readonly TenantTimelineId[]>) | undefined;
   /** Members of timelines without a membership configuration ("Generations" in docs/internals/recovery.md). */
   readonly declared: readonly SafekeeperId[] | undefined;
-  /** Without `declared`: the sets of members that the operator has seen. */
+  /** The sets of members that the operator has seen. They are used only if `declared` is undefined. */
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
-  /** Timelines restored at once, in all and from one donor. */
+  /** The most timelines that are restored at once: in total, and from one donor. */
   readonly concurrencyMax: number;
   readonly perDonorMax: number;
   /** Attempts to copy one timeline. */
   readonly attemptsMax: number;
-  /** For the whole restore. */
+  /** The timeout for the whole restore. */
   readonly timeoutMs: number;
   /** How long to wait for peers that are unreachable, and for other changes. */
   readonly unknownTimeoutMs: number;
-  /** When a connected compute may be restarted. */
+  /** When a fence may restart a connected compute's walproposer. */
   readonly fencing: RecoveryPolicy['fencing'];
   readonly stallTimeoutMs: number;
-  /** Shared by all copies; undefined for as fast as possible. */
+  /** The limit for the speed of all copies together; undefined for no limit. */
   readonly rate?: RateLimit | undefined;
   /** Time for checking the replicas on the disk; undefined to read all their records. */
   readonly checkTimeoutMs?: number | undefined;
-  /** Timelines whose replicas are replaced, or restored, whatever that check finds. */
+  /** Timelines whose replicas are replaced, or restored, even if the check of the disk finds no fault in them. */
   readonly repair?: readonly TenantTimelineId[] | undefined;
   readonly files: FileSystem;
   readonly diskUsage: DiskUsageProbe;
   /** For requests to other safekeepers. The caller closes it. */
   readonly http: HttpClient;
   readonly remoteStorage: RemoteStorage | undefined;
-  /** Reads the safekeeper's own remote storage for a rescue; undefined where that is not known. */
+  /** Reads the safekeeper's own remote storage for a rescue; undefined if `restore` does not know that storage. */
   readonly findRemoteTail?: FindRemoteTail | undefined;
   /** Counts running copies. */
   readonly transfers: TransferRegistry;

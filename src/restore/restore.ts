@@ -31,17 +31,20 @@ type StartRules = Pick<RestoreOptions, 'onPartial' | 'isManaged' | 'holdsUpPeers
 
 const NAMES_SHOWN = 5;
 const LOOK_AGAIN_MS = 10_000;
-/** While a disk in use waits for a peer that is down, none of its other timelines has a majority. */
+/**
+ * How long a safekeeper whose disk has timelines waits for witnesses. The wait is short: while this safekeeper and a peer are
+ * both down, its intact timelines have no majority either.
+ */
 const USED_DISK_WITNESS_TIMEOUT_MS = 5_000;
 const USED_DISK_ATTEMPTS_MAX = 3;
-/** An empty disk waits no longer for witnesses where it starts with seals. */
+/** An empty disk waits at most this long for witnesses, if its safekeeper may start with sealed timelines instead. */
 const MANAGED_WITNESS_TIMEOUT_MS = 15_000;
 
 /**
- * Prepares the start of a safekeeper that is not running: each timeline that it owes ends complete or sealed, or the summary
- * says that it must not start. Throws a Failure when nothing could be started, or a seal cannot be written:
- * `DataDirectoryMissing`, `DataDirectoryLocked`, `DirectoryNotEmpty`, `DiskFull`, `DiskFailed`, and those of `safekeeper.id`
- * and of reading the list. After an interruption the next run continues.
+ * Prepares the start of a safekeeper that is not running: afterwards each timeline that it should have is complete or sealed, or
+ * else the summary says that the safekeeper must not start. Throws a Failure when the restore cannot begin, or a seal cannot be
+ * written: `DataDirectoryMissing`, `DataDirectoryLocked`, `DirectoryNotEmpty`, `DiskFull`, `DiskFailed`, and those of
+ * `safekeeper.id` and of reading the list. After an interruption the next run continues.
  */
 export async function restore(
   options: RestoreOptions,
@@ -62,7 +65,10 @@ export async function restore(
   return { kind: 'Done', summary: { ...summary, ...departed } };
 }
 
-/** The safekeeper starts whatever comes of it. Undefined when nothing is bad or missing, or no copy could even begin. */
+/**
+ * Restores the bad and missing replicas of a disk that has timelines. The safekeeper starts even if that fails. Returns undefined
+ * when nothing is bad or missing, or no copy could even begin.
+ */
 async function completeUsedDisk(
   start: Start,
   look: FirstLook,
@@ -90,7 +96,10 @@ async function completeUsedDisk(
   return { ...summary, keepingFromStart: 0, sealed: sealed.length, starts: 'Unrepaired' };
 }
 
-/** The last step before every start. Returns the timelines that are sealed now. */
+/**
+ * The last step before every start: copies endangered tails to quarantine, and seals what must not vote. Returns the timelines
+ * that are sealed now.
+ */
 async function prepareStart(start: Start, look: FirstLook, circumstances: Circumstances, signal: AbortSignal) {
   const { own, debts, log } = start;
   const staying = look.onDisk.filter((id) => debts.stays(id, circumstances));
@@ -123,7 +132,10 @@ async function settleDebts(start: Start, faults: Faults, signal: AbortSignal): P
   }).run(order.signal);
 }
 
-/** The bad replicas on the disk, and those whose repair was requested. They are debts from now on. */
+/**
+ * The bad replicas on the disk, and those whose repair was requested. Each is added to the debts, the timelines that have to be
+ * restored.
+ */
 async function findFaults(
   start: Start,
   peers: ReadonlyMap<string, PeerPositions>,
@@ -159,7 +171,8 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
   const asked = scopeOf(list);
   // When an earlier run covered another list, only a run over everything can tell that nothing is missing.
   const scope = contents.kind === 'Unfinished' && contents.scope !== asked ? EVERYTHING : asked;
-  // A directory with timelines was restored by hand: its safekeeper could start, and must still be able to afterwards.
+  // Do not mark a directory that already has timelines, which happens in a restore by hand. Its safekeeper could start before,
+  // and must still be able to start afterwards.
   if (contents.kind !== 'Timelines') await own.markUnfinished(scope);
   const faults = await findFaults(start, new Map(), signal);
   const disk = await own.load(safekeeperId, signal);
@@ -185,8 +198,8 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
     return { ...started, starts: order.isGiven ? 'Ordered' : 'LeftToOperator' };
   }
   if (!isComplete(summary)) return started;
-  // Gives peers with empty disks time to learn that ours is empty, too: once our safekeeper runs it may get new
-  // timelines.
+  // Wait, so that peers with empty disks can learn that this disk is empty too. Once this safekeeper runs, it may get new
+  // timelines, and then no longer looks empty to them.
   if (answers !== undefined && tally.known === 0)
     await clock.sleep(2 * RESCAN_MAX_MS, order.signal).catch(() => undefined);
   if (scope !== asked) return { ...started, leavesMark: true };
@@ -194,7 +207,7 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
   return started;
 }
 
-/** Runs once, or with `wait` until it is known what the safekeeper owes. */
+/** Runs the restore once. With `--on-partial wait` it repeats the run until the safekeeper may start, or the time is up. */
 async function runUntilStart(options: Omit<RunOptions, 'told'>, signal: AbortSignal): Promise<RestoreSummary> {
   const { onPartial, timeoutMs, sinceMs, clock, tally } = options;
   const endMs = sinceMs + timeoutMs;
@@ -214,14 +227,18 @@ export function mayStart(options: StartRules, summary: RestoreSummary): boolean 
   return startsIncomplete(options.onPartial, { ...summary, stopped: summary.stopped?.reason }, prefersSeals(options));
 }
 
-/** An operator replaces the seals later, or the peers that it would wait for are waiting for it. */
+/**
+ * Whether the safekeeper should start with seals instead of waiting. It should if an operator replaces the seals later, or if the
+ * peers that it would wait for start only after it.
+ */
 function prefersSeals({ isManaged, holdsUpPeers }: StartRules): boolean {
   return isManaged === true || holdsUpPeers === true;
 }
 
 /**
- * People easily name only the others. Then no timeline would be ours, and the safekeeper would start empty. Members are an
- * odd number, so an even one without us is a mistake, and an odd one names other safekeepers.
+ * Refuses a `--members` list that has forgotten this safekeeper. With such a list no timeline would belong here, and the
+ * safekeeper would start empty. A timeline has an odd number of members, so a list of even length without this safekeeper is a
+ * mistake. A list of odd length is taken to be complete.
  */
 function requireItself(declared: readonly SafekeeperId[] | undefined, ownId: SafekeeperId): void {
   if (declared === undefined || declared.includes(ownId) || declared.length % 2 === 1) return;
@@ -237,7 +254,7 @@ function notEmpty(dataDirectory: string, names: readonly string[]): Failure {
   const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
   return new Failure(
     'DirectoryNotEmpty',
-    `${dataDirectory} has no timelines but is not empty either: it holds ${names.slice(0, NAMES_SHOWN).join(', ')}${more}, which looks like the data of a safekeeper or a database. Check --data-dir, move that away, or restore with --missing`,
+    `${dataDirectory} has no timelines but is not empty either: it holds ${names.slice(0, NAMES_SHOWN).join(', ')}${more}, which looks like the data of a safekeeper or a database. Check --data-dir, move those files away, or restore with --missing`,
     { retry: 'after-change' },
   );
 }

@@ -25,12 +25,15 @@ export interface RunOptions
   extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,
     Pick<RestoreContext, 'told'> {
   readonly own: StoppedSafekeeper;
-  /** A person's list, or only what is known to be owed. Undefined for all that belongs here. */
+  /**
+   * The timelines to restore: a person's list, or `Debts` for only those that are known to be bad or missing. Undefined means all
+   * that belong on this safekeeper.
+   */
   readonly list: readonly TenantTimelineId[] | 'Debts' | undefined;
   readonly debts: Debts;
   readonly map: TimelineMap;
   readonly faults: Faults;
-  /** The data directory has no `safekeeper.id`, so only the command line says whose it is. */
+  /** Whether the data directory has no `safekeeper.id`, so that only the command line says which safekeeper it belongs to. */
   readonly isNewId: boolean;
   /** Monotonic time at which the data directory was locked. */
   readonly sinceMs: number;
@@ -39,11 +42,15 @@ export interface RunOptions
   readonly fences: Map<string, Fence>;
 }
 
-const ALL_EMPTY = 'no safekeeper has a timeline, though the operator knows that there are some: look for their volumes';
-/** With two, segments and their garbage exceed the 128 MiB that a refill fits in. */
+const ALL_EMPTY =
+  "no safekeeper has a timeline, though the operator knows that there are some: look for the safekeepers' old volumes";
+/**
+ * How many searches for WAL in remote storage run at once. With two, their segments would take the process past the 128 MiB of
+ * memory that a refill may use.
+ */
 const PROBES_AT_ONCE = 1;
 const RESCAN_FIRST_MS = 1_000;
-/** Also the time that a peer may need to notice that this disk is empty like its own. */
+/** The longest pause between two scans of the peers. So a peer may need this long to notice that this disk is empty like its own. */
 export const RESCAN_MAX_MS = 2_000;
 
 /** One run over a locked and loaded data directory: finds the timelines and restores as many at once as allowed. */
@@ -52,7 +59,7 @@ export class Run {
   private readonly inventory: Inventory;
   private readonly queue: TaskQueue<TimelineRestore>;
   private readonly context: RestoreContext;
-  /** Begun and not ended, so they may have files in `tmp`. */
+  /** The timelines whose restore has begun and not ended. They may have files in `tmp`. */
   private readonly open = new Set<TimelineRestore>();
 
   constructor(options: RunOptions) {
@@ -142,7 +149,10 @@ export class Run {
     return missing.length === 0 && !this.knowsWhatIsOwed ? [ALL_EMPTY] : missing;
   }
 
-  /** True unless a configuration or a person names the members. Then the given id passes for the missing member. */
+  /**
+   * Whether nothing confirms the id from the command line. If neither a configuration, nor a person, nor the operator names the
+   * members, any id is accepted as that of the missing member.
+   */
   private hasUnconfirmedId(): boolean {
     const { isNewId, declared, memberSets, map } = this.options;
     const isGuessed = map.count > 0 && map.list().every(({ controlFile }) => controlFile.membership.generation === 0);
@@ -150,8 +160,8 @@ export class Run {
   }
 
   /**
-   * Repeats while a peer has not reported its timelines or its id. Timelines that wait for that peer then continue.
-   * What is known to be owed counts also when nobody lists it.
+   * Looks for timelines and queues them, and repeats that while a peer has not reported its timelines or its id. Timelines that
+   * are known to belong here are queued even if no peer lists them.
    */
   private async scan(signal: AbortSignal): Promise<void> {
     const { clock, tally, sinceMs, unknownTimeoutMs, onPartial } = this.options;
@@ -172,7 +182,10 @@ export class Run {
     }
   }
 
-  /** Bad replicas, what earlier runs have left, and what the operator names. */
+  /**
+   * The timelines that are known to need a restore: bad replicas, timelines that earlier runs left incomplete, and missing ones
+   * that the operator names.
+   */
   private knownToBeOwed(): TenantTimelineId[] {
     const { map, debts, told, list } = this.options;
     for (const { id } of map.unloaded) debts.add(id, 'Unjudged');
@@ -188,7 +201,8 @@ export class Run {
     for (const known of found)
       debts.add(known, map.find(known).kind === 'Present' ? 'Unjudged' : 'Missing', known.hasGeneration);
     tally.found(found.length);
-    // Whoever asks for a repair has to hear why there is none.
+    // Count a timeline that needs a repair as named, so that the result says why it was not repaired, instead of skipping it
+    // silently.
     const isRequested = (known: KnownTimeline) =>
       (faults.get(formatTenantTimelineId(known))?.state ?? 'Sealed') !== 'Sealed';
     const named = found.map((known) => (isRequested(known) ? { ...known, isNamed: true } : known));
@@ -219,12 +233,12 @@ function sourceOf({ list, debts }: RunOptions, readOwnership: ListReader | undef
 
 type ListReader = Extract<TimelineSource, { kind: 'List' }>['read'];
 
-/** A signal may be aborted with the name of a system signal. */
+/** Converts the reason of an abort into an Error. The reason may be a plain string, such as `SIGTERM`. */
 function asError(error: unknown): Error {
   return error instanceof Error ? error : new Failure('Stopped', describeError(error));
 }
 
-/** A system signal is the reason, whatever failed because of it. */
+/** Reports the interruption itself as the reason for the stop, and not an error that it has caused. */
 function interrupted({ reason }: AbortSignal): Stop {
   return { reason: INTERRUPTED, message: `interrupted (${describeError(reason)})` };
 }

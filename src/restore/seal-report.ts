@@ -3,10 +3,13 @@ import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts'
 import { formatLsn, INVALID_LSN } from '../domain/lsn.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
-/** The kubelet cuts a termination message at 4 KiB. */
+/** The most sealed timelines that the report names, because the kubelet cuts a termination message at 4 KiB. */
 const SEALS_NAMED_MAX = 16;
 
-/** What the operator cannot see over HTTP: the seals, and how far the replicas reach that they have replaced. */
+/**
+ * Reports what the operator cannot see over HTTP: which timelines are sealed, and where the WAL of their old replicas in
+ * quarantine ends.
+ */
 export async function reportSeals(
   own: Pick<StoppedSafekeeper, 'listSetAside' | 'findSetAside'>,
   ids: readonly TenantTimelineId[],
@@ -14,7 +17,7 @@ export async function reportSeals(
 ): Promise<SealReport> {
   const setAside = ids.length > SEALS_NAMED_MAX ? await own.listSetAside() : new Set();
   const hides = (id: TenantTimelineId) => setAside.has(formatTenantTimelineId(id));
-  // Sorted, so that the pods name the same timelines and their disks can be compared.
+  // Sort the timelines, so that all pods name the same ones, and the operator can compare their replicas in quarantine.
   const hiding = ids.filter(hides).sort((a, b) => (a.timelineId < b.timelineId ? -1 : 1));
   const named = [...hiding, ...ids.filter((id) => !hides(id))].slice(0, SEALS_NAMED_MAX);
   const ends = [];

@@ -20,19 +20,19 @@ import { isIntact } from './disk-check.ts';
 import { ownStatus } from './own-replica.ts';
 import { replaceReplica, SPARE_SUFFIX, TAIL_SUFFIX } from './quarantine.ts';
 
-// Reads a replica from its files, also one in quarantine, and puts that one back.
+// Reads a replica's state from its files, and puts a replica back from quarantine.
 
 /** A replica in quarantine. */
 export interface SetAside {
   readonly status: ReplicaStatus;
   /**
-   * Puts it in the place of the seal. Its WAL up to `committedLsn` is marked as committed, so that no compute can truncate it. Returns
-   * false, and changes nothing, if one of its committed records is damaged.
+   * Puts the replica back, in place of the timeline's seal. Its WAL up to `committedLsn` is marked as committed, so that no
+   * compute can truncate it. Returns false, and changes nothing, if one of its committed records is damaged.
    */
   putBack(map: TimelineMap, committedLsn: Lsn): Promise<boolean>;
 }
 
-/** Undefined when it cannot be read. */
+/** The control file in `directory`; undefined when it cannot be read. */
 export async function readControlFile(files: FileSystem, directory: string): Promise<ControlFile | undefined> {
   try {
     const bytes = await readSmallFile(files, join(directory, CONTROL_FILE_NAME), limits.controlFileBytesMax);
@@ -42,7 +42,10 @@ export async function readControlFile(files: FileSystem, directory: string): Pro
   }
 }
 
-/** Undefined when it cannot be read. If it knows `reachedLsn` to be committed, its WAL is not read, and that counts as its end. */
+/**
+ * Reads a replica's control file and finds the end of its WAL; undefined if either fails. If the control file's commit position
+ * is at or after `reachedLsn`, the WAL is not read, and that position is returned as its end.
+ */
 export async function readReplica(
   files: FileSystem,
   directory: string,

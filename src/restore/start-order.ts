@@ -42,7 +42,7 @@ export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal)
       await clock.sleep(ORDER_INTERVAL_MS, over.signal);
     }
   };
-  // When the disk cannot be read the restore itself fails.
+  // Ignore errors here: if the disk cannot be read, the restore itself fails and reports that.
   const looking = look().catch(() => undefined);
   return {
     signal: AbortSignal.any([signal, order.signal]),

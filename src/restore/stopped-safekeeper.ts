@@ -51,24 +51,27 @@ export interface LoadedDisk {
  * Changes need the lock, and throw a Failure `DiskFull` or `DiskFailed`.
  */
 export interface StoppedSafekeeper {
-  /** Also ends the replacements that a crash has interrupted. */
+  /** Locks the data directory. It also finishes or undoes replacements of replicas that a crash has interrupted. */
   lock(): Promise<AsyncDisposable>;
   contents(): Promise<Contents>;
   /** The timelines that have a directory, whatever is in it. */
   timelineIds(): Promise<TenantTimelineId[]>;
-  /** Throws when neither the disk nor the caller names one, or they differ. */
+  /** The safekeeper's id. Throws if neither the disk nor the caller names an id, or if they name different ones. */
   readId(given: SafekeeperId | undefined): Promise<SafekeeperId>;
   hasId(): Promise<boolean>;
   claim(id: SafekeeperId): Promise<void>;
-  /** Undefined when it cannot be read. */
+  /** The replica's membership configuration; undefined when its control file cannot be read. */
   membershipOf(id: TenantTimelineId): Promise<Membership | undefined>;
-  /** Undefined when it cannot be read. Its end is looked for only if it does not know `reachedLsn` to be committed. */
+  /**
+   * The replica's status; undefined if the replica is unreadable. The end of its WAL is searched only if its commit position is
+   * before `reachedLsn`.
+   */
   statusOf(id: TenantTimelineId, reachedLsn: Lsn, signal: AbortSignal): Promise<ReplicaStatus | undefined>;
   findFaults(peers: ReadonlyMap<string, PeerPositions>, signal: AbortSignal): Promise<Faults>;
   load(id: SafekeeperId, signal: AbortSignal): Promise<LoadedDisk>;
   readonly pull: typeof pullFrom;
   readonly copyAhead: typeof copyCommitted;
-  /** What is there goes to quarantine; returns its path. */
+  /** Creates a rescue's seed. An existing replica is moved to quarantine first, and its new path is returned. */
   plant(map: TimelineMap, id: TenantTimelineId, seed: Seed, lastSegment?: SegmentFile): Promise<string | undefined>;
   /** The timeline's replica that went to quarantine last, if that can be read. */
   findSetAside(id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
@@ -77,18 +80,18 @@ export interface StoppedSafekeeper {
   readonly tails: Tails;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
-  /** What is there goes to quarantine. */
+  /** Seals the timeline. An existing replica is moved to quarantine first. */
   seal(id: TenantTimelineId, why: string): Promise<void>;
-  /** Removes nothing but a seal. */
+  /** Removes the timeline's seal. A replica is left alone. */
   unseal(id: TenantTimelineId): Promise<void>;
-  /** Never throws, because the safekeeper can start all the same. */
+  /** Removes the temporary files of interrupted pulls. Never throws, because the safekeeper can start all the same. */
   removeLeftovers(): Promise<void>;
   markUnfinished(scope: Coverage): Promise<void>;
   markFinished(): Promise<void>;
   /** Whether a person has ordered the start. */
   isOrdered(): Promise<boolean>;
   removeOrder(): Promise<void>;
-  /** Responds at the safekeeper's address. Undefined when that cannot be used. */
+  /** Responds at the safekeeper's address. Undefined when that address cannot be used. */
   listen(address: PeerServerAddress, listener: RequestListener): Promise<AsyncDisposable | undefined>;
 }
 
@@ -156,7 +159,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
         await files.remove(directoryOf(id));
         await files.syncDirectory(dirname(directoryOf(id)));
       }),
-    // A safekeeper that is killed during a pull leaves what it has received, and removes that at no later start.
+    // A safekeeper that is killed during a pull leaves what it has received, and never removes those files itself.
     async removeLeftovers() {
       try {
         const directories = await sweepTempDirectories(files, dataDirectory);

@@ -19,8 +19,8 @@ import { ownStatus } from './own-replica.ts';
 import { SPARE_SUFFIX, TAIL_SUFFIX } from './quarantine.ts';
 import { readControlFile } from './set-aside.ts';
 
-// A copy of a tail is a directory in quarantine/, with the replica's control file and the segments that the tail touches. Before the
-// tail these have only their first page. pg_waldump reads them.
+// A copy of a tail is a directory in quarantine/, with the replica's control file and the segments that the tail touches. Of the
+// WAL before the tail, only the segment's first page is copied, which pg_waldump needs to read the file.
 
 /** A replica whose WAL goes on after the commit position in its control file. */
 export interface Tail {
@@ -31,14 +31,14 @@ export interface Tail {
 /** The copy of a tail that was made only because no peer could confirm it. */
 export interface Spare extends Tail {
   remove(): Promise<void>;
-  /** Makes it stay until a person deletes it, and returns its path. */
+  /** Keeps the copy until a person deletes it, and returns its path. */
   keep(): Promise<string>;
 }
 
 export interface Tails {
-  /** Leaves out replicas that cannot be read. */
+  /** Finds the replicas that have a tail. Replicas that cannot be read are left out. */
   find(ids: readonly TenantTimelineId[], signal: AbortSignal): Promise<Tail[]>;
-  /** Returns the path of the copy, which is durable. The same tail is copied once. */
+  /** Copies the tail durably to quarantine, and returns the copy's path. A tail that has a copy already is not copied again. */
   copy(tail: Tail, isSpare: boolean): Promise<string>;
   listSpares(): Promise<Spare[]>;
 }
@@ -50,7 +50,7 @@ interface Disk {
 
 const PAGE_BYTES = 8_192;
 const CHUNK_BYTES = 2 ** 20;
-/** Reads block, as in the check of the disk. Signals get their turn after so many replicas. */
+/** After this many replicas the search yields, so that signals can be handled. It reads synchronously, like the check of the disk. */
 const YIELD_COUNT = 100;
 
 export function tailsOn(disk: Disk): Tails {

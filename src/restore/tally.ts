@@ -6,7 +6,7 @@ import { type Lacking, LACKING_MAX, type RestoreSummary, type TimelineOutcome } 
 export interface RestoreListener {
   /** More timelines were found. */
   onFound(count: number): void;
-  /** One line for each peer or list that did not respond. */
+  /** Some peers have not responded, or a list of timelines could not be read. `problems` has one line for each. */
   onSilence(problems: readonly string[]): void;
   /** The restore of a timeline waits, or will be repeated. Called once for each reason. */
   onLater(id: TenantTimelineId, reason: string, message: string): void;
@@ -65,7 +65,10 @@ export class Tally {
     return counts;
   }
 
-  /** What the restore still waits for, for people: unreachable peers, and timelines with their number. */
+  /**
+   * What the restore still waits for, for people: unreachable peers, and each reason for which timelines wait, with the number of
+   * those timelines.
+   */
   waitsFor(): readonly string[] {
     const messages = [...this.waiting.values(), ...this.lackingFirst.map(({ outcome }) => outcome)];
     const counts = new Map<string, number>();
@@ -95,7 +98,7 @@ export class Tally {
     if (count > 0) this.listener.onFound(count);
   }
 
-  /** Sets how many timelines are known to belong to others. */
+  /** Sets how many timelines are known to belong to other safekeepers. */
   ofOthers(count: number): void {
     this.leftOutCount = count;
   }

@@ -3,24 +3,27 @@ import type { Clock } from '../base/clock.ts';
 /** When to run the task again; undefined when it is done. */
 export type Again = number | undefined;
 
-/** Waits end in steps of this, because thousands of tasks may wait for the same time. */
+/** The end of each wait is rounded up to a multiple of this, so that thousands of waiting tasks can share one timer. */
 const STEP_MS = 250;
 
-/** Emptied when its task starts, so that a finished task is not kept in memory. */
+/** A queued task. `task` is cleared when it starts, so that a finished task is not kept in memory. */
 interface Entry<Task> {
   task: Task | undefined;
   readonly size: number;
 }
 
 /**
- * Runs tasks in the order in which they were added, with a bounded number at once. One place is reserved for the
- * largest remaining task, because as the last one it would delay the end. A task that has to wait frees its place, and
- * goes first when its time has come.
+ * Runs tasks in the order in which they were added, with a bounded number at once. One place is reserved for the largest
+ * remaining task, because that task would delay the end if it started last. A task that has to wait frees its place, and goes
+ * first when its time has come.
  */
 export class TaskQueue<Task> {
   private readonly clock: Clock;
   private readonly sizeOf: (task: Task) => number;
-  /** In order from `next` on, without those that were started as the largest. */
+  /**
+   * The tasks in the order in which they were added. Those before the index `next` have been started, and so have those whose
+   * entry is empty.
+   */
   private readonly ready: Entry<Task>[] = [];
   /** The same tasks, the largest last. */
   private bySize: Entry<Task>[] = [];
@@ -49,12 +52,12 @@ export class TaskQueue<Task> {
   add(tasks: readonly Task[]): void {
     const entries = tasks.map((task) => ({ task, size: this.sizeOf(task) }));
     for (const entry of entries) this.ready.push(entry);
-    // Among equals the first one is taken first.
+    // Of tasks with the same size, the one that was added first is taken first.
     this.bySize = [...entries.toReversed(), ...this.bySize].sort((a, b) => a.size - b.size);
     this.wake();
   }
 
-  /** Call it when no more tasks will be added. */
+  /** Tells the queue that no more tasks will be added. */
   close(): void {
     this.isClosed = true;
     this.wake();

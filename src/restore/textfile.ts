@@ -11,7 +11,7 @@ import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 
 const WRITE_INTERVAL_MS = 10_000;
 
-/** A file with the metrics of a restore, which is complete at any time. */
+/** A file with the metrics of a restore. It is replaced atomically, so a reader never sees half of it. */
 export interface Textfile {
   /** Writes the file for the last time. Never throws, because missing metrics are no reason to fail. */
   finish(exitCode: number): Promise<void>;
@@ -45,7 +45,7 @@ export function startTextfile({ path, files, tally, transfers, clock, log }: Tex
       log.warn({ path, problem: describeError(error) }, 'the metrics file cannot be written');
     }
   };
-  // One write at a time, because two would share one partial file.
+  // One write at a time, because two writes would use the same temporary file.
   let writing = write();
   const timer = setInterval(() => {
     writing = writing.then(write);

@@ -8,7 +8,10 @@ import { isSet } from '../base/text.ts';
 import { readInput } from '../disk/read-texts.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../domain/ids.ts';
 
-/** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when a file has no timeline. */
+/**
+ * Reads the lists of timelines from `--timelines-file`. A pipe is read to its end, within `timeoutMs`. Throws a Failure
+ * `BadUsage` if a file cannot be read or parsed, or names no timeline.
+ */
 export async function readTimelinesFile(
   paths: string | readonly string[],
   timeoutMs: number,
@@ -32,14 +35,17 @@ async function readOne(path: string, timeoutMs: number, signal: AbortSignal): Pr
 const LINE_FORM = '<tenant id>/<timeline id>, of 32 hex digits each';
 
 const JSON_START = /^\s*(\[\s*[[{"\]]|\{\s*")/;
-/** Also a mistyped one. */
+/** Matches anything that looks like an id, even a mistyped one. */
 const LIKE_AN_ID = /[0-9a-f](?:-?[0-9a-f]){19,63}/gi;
 const PAIR = new RegExp(`(?<![\\w-])(${ID})[\\s/,;:|│"']+(${ID})(?![\\w-])`, 'i');
 const COMMENT = /^\s*#/;
-/** Empty rows, rules, the footers of psql, and the line that tells Excel the delimiter. */
+/** Lines that are skipped: empty rows, horizontal lines, the footers of psql, and the line that tells Excel the delimiter. */
 const DECORATION = /^([\s,;|:+="\u2500-\u257f-]*|\(\d+ \p{L}+\)|Time: [\d.,]+ ms( \([\d:.,]+\))?|"?sep=.?"?)$/iu;
 const RULE = /^[\s|:+├]*[-─]{3}/;
-/** Of safekeepers and `inspect`, kubectl and `status`, the storage controller, and `restore`. */
+/**
+ * The JSON fields that hold lists of timelines, in the output of safekeepers, `inspect`, kubectl, `status`, the storage
+ * controller and `restore`.
+ */
 const LIST_FIELDS: ReadonlySet<string> = new Set(['timelines', 'items', 'offloaded', 'lacking']);
 const SPACES = ' ';
 const DELIMITERS = [',', ';', '\t', '|', '│', '/', SPACES];
@@ -53,14 +59,14 @@ interface Header {
 }
 
 interface Row {
-  /** From 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
   readonly cells: readonly string[];
 }
 
 /**
- * Parses lines with two ids, a table with column titles (CSV, psql, Markdown), or JSON. A line that holds ids is never
- * skipped: it is read, or a Failure `BadUsage` names it in `source`.
+ * Parses lines with two ids, a table with column titles (CSV, psql, Markdown), or JSON. A line that holds ids is never skipped:
+ * either it is parsed, or a Failure `BadUsage` is thrown with `source` and the line number.
  */
 export function parseTimelineList(text: string, source: string): TenantTimelineId[] {
   if (JSON_START.test(text)) return fromJson(text, source);
@@ -74,7 +80,8 @@ export function parseTimelineList(text: string, source: string): TenantTimelineI
 function onlyPair(line: string): [string | undefined, string | undefined] {
   const [before = '', first, second, ...after] = line.split(PAIR);
   const rest = after.join(' ');
-  // Ids that stick to a comment's last word are the next line, after a file that lacks its last line end.
+  // Two more ids after a comment may be the first line of another file, if files were concatenated and one lacked its final
+  // newline.
   const isJoined = after.length === 1 && countIds(rest) > 1;
   const isClear = !COMMENT.test(line) && !isJoined && countIds(`${before} ${withoutComment(rest)}`) === 0;
   return isClear ? [first, second] : [undefined, undefined];
@@ -90,14 +97,18 @@ function skip(line: string, place: string, commentIdsMax = 1): [] {
   throw badUsage(`${place}: begins with # but holds ids: remove the # to include the timeline, or delete the line`);
 }
 
-/** The last line with both titles before the first row. A caption may stand above it. */
+/**
+ * Finds the table's header: the last line before the first row that has the titles of a tenant column and a timeline column. A
+ * caption may stand above it.
+ */
 function findHeader(lines: readonly string[]): Header | undefined {
   const end = lines.findIndex((line) => countIds(line) > (COMMENT.test(line) ? 1 : 0));
   for (let lineIndex = (end === -1 ? lines.length : end) - 1; lineIndex >= 0; lineIndex--) {
     const line = lines[lineIndex] ?? '';
     if (!/tenant/i.test(line)) continue;
     for (const delimiter of DELIMITERS) {
-      // "#" may be the title of a column, or begin a comment that has the same words.
+      // A line that begins with "#" may be a header whose first column is "#", or a comment. It is a header only if the first row
+      // has the same delimiter.
       if (COMMENT.test(line) && (delimiter === SPACES || lines[end]?.includes(delimiter) !== true)) continue;
       const unquoted = line.replaceAll(/"[^"]*"/g, (title) => title.replaceAll(delimiter, ''));
       const titles = split(unquoted.replaceAll(/(?<=tenant|timeline) id\b/gi, ''), delimiter);
@@ -110,7 +121,7 @@ function findHeader(lines: readonly string[]): Header | undefined {
 
 function findColumns(titles: readonly string[]): Pick<Header, 'tenant' | 'timeline'> | undefined {
   const words = titles.map((title) => title.toLowerCase().replaceAll(/[\W_]/g, ''));
-  // Beside tenant_id, a column "tenant" has names.
+  // Prefer the column "tenant_id". If a table also has a column "tenant", that one holds names instead of ids.
   const find = (name: string) => words.indexOf(words.includes(`${name}id`) ? `${name}id` : name);
   const [tenant, timeline] = [find('tenant'), find('timeline')];
   return tenant === -1 || timeline === -1 ? undefined : { tenant, timeline };
@@ -142,7 +153,8 @@ function fromCells(cells: readonly string[], header: Header): TenantTimelineId |
   const isAligned =
     delimiter === SPACES ? cells.length === columnCount : cells.slice(columnCount).every((extra) => extra === '');
   const text = cells.join(' ');
-  // A delimiter in a cell shifts the columns, and might put a third id in the place of one of ours.
+  // A delimiter inside a cell shifts the columns, and could put another id into the tenant or timeline column. So a row with
+  // shifted columns is accepted only if it has exactly two ids.
   const id = isAligned || countIds(text) === 2 ? parseTypedTimeline(cell(tenant), cell(timeline)) : undefined;
   if (id !== undefined || cells.length === columnCount || Math.abs(tenant - timeline) > 1) return id;
   const [first, second] = onlyPair(text);
@@ -168,17 +180,21 @@ function csvRows(text: string, { delimiter, lineIndex }: Header, source: string)
   return rows;
 }
 
-/** The lists of safekeepers, the storage controller and kubectl, or what jq makes of them. */
+/** Parses the JSON lists of timelines that safekeepers, the storage controller and kubectl print, also after jq has reshaped them. */
 function fromJson(text: string, source: string): TenantTimelineId[] {
   let documents: unknown[];
   try {
-    // One document may follow another. No string has a raw line end.
+    // The text may have several JSON documents, so join them into one array. That is safe, because a JSON string never contains a
+    // raw newline.
     documents = parseJson(`[${text.replaceAll(/(?<=[\]}])[ \t]*\n\s*(?=[[{])/g, ',')}]`) as unknown[];
   } catch (cause) {
     throw badUsage(`${source} is not valid JSON`, cause);
   }
   let count = 0;
-  /** `isListed`: it stands where only timelines belong. Elsewhere only what looks like one has to be one. */
+  /**
+   * Finds the timelines in a JSON value. With `isListed`, the value is an item of a list of timelines, and must be a valid
+   * timeline. Otherwise it must be valid only if it has fields for a tenant and a timeline.
+   */
   const find = (value: unknown, isListed: boolean): TenantTimelineId[] => {
     const own = fromItem(value);
     if (own !== undefined) count++;
@@ -202,7 +218,10 @@ function fromJson(text: string, source: string): TenantTimelineId[] {
   return documents.flatMap((document) => find(document, true));
 }
 
-/** A page of a Kubernetes list, or a result of `restore` that does not name all that it lacks. */
+/**
+ * Whether the JSON has only the beginning of a list: one page of a Kubernetes list, or a result of `restore` that does not name
+ * all missing timelines.
+ */
 function isCutShort({ metadata, lacking, refused, failed, untried }: Readonly<Record<string, unknown>>): boolean {
   if (isRecord(metadata) && isSet(metadata.continue)) return true;
   return Array.isArray(lacking) && lacking.length < Number(refused) + Number(failed) + Number(untried);

@@ -28,9 +28,9 @@ import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
 export type Step =
-  /** `isOwed` is false for a refusal of what somebody has asked for, but does not belong here. */
+  /** `isOwed` is false if somebody has asked for the timeline, but it was refused because it does not belong on this safekeeper. */
   | { readonly kind: 'Ended'; readonly outcome: TimelineOutcome; readonly isOwed?: false }
-  /** To be repeated at a monotonic time in ms. */
+  /** The step is to be repeated at `atMs`, a monotonic time. */
   | { readonly kind: 'Later'; readonly atMs: number; readonly reason: string; readonly message: string };
 
 type Act = Extract<OwnDecision, { kind: 'Act' }>;
@@ -40,7 +40,7 @@ const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** A rescue may restart several pods together. They start some seconds apart, and each needs the answers of the others. */
 const SEED_PATIENCE = { askAgainMs: 500, timeoutMsMin: 15_000 };
-/** With these nothing, or only little, can be written, so that other timelines would fail, too. */
+/** Failures that end the whole run: little or nothing can be written, so the other timelines would fail too. */
 const DISK_REASONS: ReadonlySet<string> = new Set(['DiskFull', 'DiskFailed']);
 
 /** Restores one timeline step by step. */
@@ -49,7 +49,7 @@ export class TimelineRestore implements AsyncDisposable {
   private readonly context: RestoreContext;
   private readonly recovery: OwnRecovery;
   private readonly hadReplica: boolean;
-  /** What other restores had reserved at the last decision. */
+  /** The disk space that the restores of other timelines had reserved at the last decision. */
   private reservedBytes = 0;
   private unansweredSinceMs: number | undefined;
   private prefix: CommittedPrefix | undefined;
@@ -106,12 +106,12 @@ export class TimelineRestore implements AsyncDisposable {
     return step;
   }
 
-  /** The other members as the last decision saw them. */
+  /** The states of the other members at the last decision. */
   get others(): readonly ReplicaStateKind[] {
     return this.recovery.replicas.flatMap(({ id, state }) => (id === this.context.map.safekeeperId ? [] : state));
   }
 
-  /** Of a bad replica people first hear what is wrong with it. */
+  /** If a bad replica could not be replaced, puts what is wrong with it at the start of the outcome's message. */
   explain(outcome: TimelineOutcome): TimelineOutcome {
     const fault = this.context.faults.get(formatTenantTimelineId(this.known));
     if (fault === undefined || (outcome.kind !== 'Refused' && outcome.kind !== 'Failed')) return outcome;
@@ -123,7 +123,10 @@ export class TimelineRestore implements AsyncDisposable {
     await this.prefix?.[Symbol.asyncDispose]();
   }
 
-  /** Undefined unless a loss was accepted, and the replica that the seal has replaced would make it smaller. */
+  /**
+   * Puts the old replica back from quarantine, if a person has accepted a loss and that replica makes the loss smaller. Otherwise
+   * returns undefined.
+   */
   private async putBack(signal: AbortSignal): Promise<Step | undefined> {
     const { map, own, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
@@ -141,7 +144,10 @@ export class TimelineRestore implements AsyncDisposable {
     return ended({ kind: 'Restored', ...PLANTED, flushLsn: setAside.status.flushLsn });
   }
 
-  /** Undefined unless a rescue wants a seed here, and the timeline has not gone on without it. */
+  /**
+   * Creates the seed that a rescue asks for. Undefined if no seed is wanted here, or if the timeline has meanwhile gone on
+   * without it.
+   */
   private async plant(signal: AbortSignal): Promise<Step | undefined> {
     const { map, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
@@ -170,7 +176,10 @@ export class TimelineRestore implements AsyncDisposable {
     return ended(await this.probeAndPlant(seed, told.positions().baseline, signal));
   }
 
-  /** Storage that fails has not said that it has nothing, so nothing is planted then. */
+  /**
+   * Creates the seed, or a relay if a probe finds later WAL in remote storage. If remote storage cannot be read, nothing is
+   * created, because it may have such WAL.
+   */
   private async probeAndPlant(
     seed: Seed,
     baseline: Baseline | undefined,
@@ -192,7 +201,7 @@ export class TimelineRestore implements AsyncDisposable {
     return { kind: 'Restored', ...PLANTED, flushLsn: relayUntilLsn ?? seed.lsn, setAside };
   }
 
-  /** Undefined unless there is a replica that stays. */
+  /** The step for a replica that is on the disk and stays there. Undefined if there is no replica, or if it is to be replaced. */
   private async keep(signal: AbortSignal): Promise<Step | undefined> {
     const { map, replaceHollow } = this.context;
     const unloaded = map.unloaded.find(({ id }) => formatTenantTimelineId(id) === formatTenantTimelineId(this.known));
@@ -232,10 +241,10 @@ export class TimelineRestore implements AsyncDisposable {
         return { kind: 'Later', atMs: decision.untilMs, reason: decision.reason, message: decision.message };
       case 'Refused':
         if (decision.reason !== 'RecipientDiskFull' || this.reservedBytes === 0) return this.refuse(decision);
-        // Other restores have reserved some of it, and may return it.
+        // The restores of other timelines have reserved some of the disk space, and may release it.
         return this.waitForSpace(decision.message);
       case 'Act':
-        // The plan is old after a copy ahead of the fence.
+        // If `act` has only copied WAL in advance of the fence, the plan is out of date, so plan again.
         return (await this.act(decision, signal)) ?? (await this.recover(signal));
     }
   }
@@ -312,7 +321,10 @@ export class TimelineRestore implements AsyncDisposable {
     return this.later(askAgainMs, 'WaitingForWitnesses', message);
   }
 
-  /** The part of this copy that is on the disk already counts as free. */
+  /**
+   * Measures the free space. WAL that this restore has already copied counts as free, because it is part of the space that the
+   * copy needs.
+   */
   private async measureSpace(signal: AbortSignal): Promise<SpaceEvidence> {
     const space = await this.context.space.measure(signal);
     if (space.kind !== 'Measured') return space;
@@ -324,11 +336,11 @@ export class TimelineRestore implements AsyncDisposable {
     return this.later(SPACE_RECHECK_MS, 'RecipientDiskFull', message);
   }
 
-  /** Undefined when it has only copied ahead. */
+  /** Raises the fence and copies the replica. Returns undefined if it has only copied WAL in advance of the fence. */
   private async act(act: Act, signal: AbortSignal): Promise<Step | undefined> {
     const { intent } = act;
     const { permitsOf, space, fences } = this.context;
-    // Reserved first, so that other timelines count it.
+    // Reserve the disk space first, so that the restores of other timelines take it into account.
     using reserved = await space.reserve(Math.max(0, intent.snapshotSizeBytes - (this.prefix?.sizeBytes ?? 0)), signal);
     if (reserved === undefined) return this.waitForSpace('Waiting for the space that other restores have reserved.');
     using _permit = await permitsOf(intent.donor).acquire(signal);
@@ -354,7 +366,7 @@ export class TimelineRestore implements AsyncDisposable {
     }
   }
 
-  /** Commits may pause from the fence until the safekeeper has started, so most of the WAL is copied before. */
+  /** Commits may pause from the fence until the safekeeper has started, so most of the WAL is copied before the fence. */
   private async copyAhead({ intent, commitsWait }: Act, signal: AbortSignal): Promise<void> {
     const { map, peers, log, claimDirectory, own } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
@@ -442,8 +454,9 @@ export class TimelineRestore implements AsyncDisposable {
 }
 
 /**
- * Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all its holders. A seal
- * may be there because the members were unknown, so for that it has to name all peers.
+ * The members from `--members`, if they apply to this timeline. Together with `--repair`, the flag is meant for the repaired
+ * timelines. It then applies to another timeline only if it names all peers that have that timeline. For a sealed timeline it has
+ * to name all peers, because the seal may be there precisely because the members were unknown.
  */
 function declaredFor(
   known: KnownTimeline,

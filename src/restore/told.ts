@@ -11,12 +11,16 @@ import type { Told, ToldTimeline } from './restore-options.ts';
 
 type Common = Pick<ToldTimeline, 'members' | 'hasGeneration' | 'isDeleted' | 'needsSeeds' | 'isSuccessor'>;
 
-/** What roster and ledger say about the timelines of the safekeeper `id`. Either may have the later positions. */
+/**
+ * What roster and ledger say about the timelines of the safekeeper `id`. Their positions are merged, because either of the two
+ * may be more recent.
+ */
 export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | undefined): Told {
   const accepted = new Map(
     (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
   );
-  // The roster is the first to drop a timeline that was given up.
+  // If the roster names all timelines, ignore those that only the ledger has. A timeline that was given up leaves the roster
+  // before it leaves the ledger.
   const timelines = fromLedger(roster.namesAllTimelines === true ? [] : entries.keys(), entries, id, accepted);
   for (const group of roster.timelines ?? []) {
     const common = commonOf(group, id);
@@ -28,7 +32,10 @@ export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | 
   return { timelines, expectsTimelines: (roster.hasTimelines ?? !roster.isNew) && !knowsAllTimelines(roster) };
 }
 
-/** Without a roster, only the timelines on its disk show that a safekeeper belongs to the ledger's cluster. */
+/**
+ * What the ledger says about the timelines on the disk, for a pod without a roster. Other timelines are left out, because nothing
+ * then shows that this safekeeper belongs to the ledger's cluster.
+ */
 export function toldByLedger({ entries }: LedgerContent, onDisk: readonly string[], id: number | undefined): Told {
   return { timelines: fromLedger(onDisk, entries, id, new Map()), expectsTimelines: false };
 }

@@ -128,7 +128,7 @@ describe('safekeepers that are restored at the same time', () => {
     }
     expect(reminders.at(-1)).toMatchObject({ startAnyway: 'touch it' });
     expect(reminders).not.toContainEqual(expect.objectContaining({ waitsFor: [] }));
-    expect(JSON.stringify(reminders.at(-1))).toContain('look for their volumes');
+    expect(JSON.stringify(reminders.at(-1))).toContain("look for the safekeepers' old volumes");
     // The order is valid for one start.
     for (const { data } of disks) expect(existsSync(join(data.path, START_NOW_FILE_NAME))).toBe(false);
     remove(disks);

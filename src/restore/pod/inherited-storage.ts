@@ -6,15 +6,16 @@ import { openRemoteStorage } from '../../remote-storage/open-remote-storage.ts';
 import type { FindRemoteTail } from '../remote-tail.ts';
 
 /**
- * Reads the remote storage of the pod's safekeeper; undefined when the container was not told which that is. Nothing is parsed
- * or opened before a rescue asks. `environment` is the one in which the AWS SDK looks for credentials.
+ * Reads the remote storage of the pod's safekeeper; undefined when the container was not told which storage that is. Nothing is
+ * parsed or opened before a rescue asks. `environment` is the one in which the AWS SDK looks for credentials.
  */
 export function inheritedStorage(environment: NodeJS.ProcessEnv): FindRemoteTail | undefined {
   const table = environment[STORAGE_VARIABLE];
   if (table === undefined) return undefined;
   let outage: Failure | undefined;
   return async (...request) => {
-    // The safekeeper waits meanwhile, so not every timeline runs into the same timeout.
+    // Once the storage was unreachable, fail at once. Otherwise each timeline would run into the same timeout, and delay the
+    // safekeeper's start.
     if (outage !== undefined) throw outage;
     const [, unset] = new RegExp(`\\$\\(${INHERITED_PREFIX}(\\w+)\\)`).exec(table) ?? [];
     if (unset !== undefined)

@@ -12,23 +12,24 @@ import {
 } from '../../api/ledger.ts';
 import type { Roster } from '../../api/roster.ts';
 
-/** By name. */
+/** The contents of the ledger's files, by file name. */
 export type LedgerFiles = ReadonlyMap<string, Buffer>;
 
 export interface LedgerContent {
   /** By `tenant/timeline`. */
   readonly entries: ReadonlyMap<string, LedgerEntry>;
-  /** Whether every page could be read. */
+  /** Whether every ConfigMap of the ledger could be read. */
   readonly isWhole: boolean;
 }
 
 export const NO_LEDGER: LedgerContent = { entries: new Map(), isWhole: false };
 
-/** Leaves out what cannot be read. */
+/** Reads the ledger's files from the mounted directory, and leaves out those that cannot be read. */
 export async function readLedgerFiles(directory: string): Promise<LedgerFiles> {
   const files = new Map<string, Buffer>();
   const names = await readdir(directory).catch(() => []);
-  // A journal sorts first. Shards that are newer than their journal lack nothing, but older ones may.
+  // Read in sorted order, which puts the journal (the file with the latest changes) before the other files. If the kubelet
+  // updates the files meanwhile, nothing is missed. In the other order, entries that have just left the journal could be.
   for (const name of names.filter((each) => clusterUidOf(each) !== undefined).sort()) {
     const bytes = await readFile(join(directory, name)).catch(() => undefined);
     if (bytes !== undefined) files.set(name, bytes);
@@ -47,7 +48,10 @@ export class MountedLedger {
     this.namespace = namespace;
   }
 
-  /** Of the cluster that the roster names. Without a roster, of the only cluster in the namespace. */
+  /**
+   * Reads the ledger of the cluster that the roster names. Without a roster it reads the only mounted ledger, and nothing if
+   * there are several.
+   */
   async read(roster: Pick<Roster, 'clusterUid'> | undefined): Promise<LedgerContent> {
     const files = await this.readFiles();
     const [uid, other] = roster === undefined ? new Set([...files.keys()].map(clusterUidOf)) : [roster.clusterUid];

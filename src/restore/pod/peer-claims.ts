@@ -7,7 +7,7 @@ import { KubeClient } from '../../kube/kube-client.ts';
 import type { Runtime } from '../../kube/runtime.ts';
 
 export interface PeerClaimsOptions {
-  /** Name of a claim, with `{pod}` for the first label of an address. */
+  /** The name of a peer's PersistentVolumeClaim, in which `{pod}` stands for the peer's host name up to the first dot. */
   readonly template: string;
   /** Address of this safekeeper. Its own claim shows whether the template is right. */
   readonly ownUrl: string | undefined;
@@ -88,7 +88,7 @@ function claimOf(template: string, pod: string): string {
   return template.replaceAll('{pod}', pod);
 }
 
-/** The rest stands for the Service, and with it for the namespace. */
+/** Splits a host name into the pod's name and the rest, which names the Service and the namespace. */
 function splitHost(url: string): { readonly pod: string; readonly rest: string } {
   const [pod = '', ...rest] = new URL(url).hostname.split('.');
   return { pod, rest: rest.join('.') };

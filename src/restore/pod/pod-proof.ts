@@ -12,29 +12,33 @@ export interface ProofOptions {
   readonly peerUrls: readonly string[];
   readonly ownId: SafekeeperId | undefined;
   readonly clock: Clock;
-  /** Gets what no later attempt would change. */
+  /** Called with a problem that no retry would solve, such as a refused token. */
   readonly onProblem: (problem: string) => void;
 }
 
-/** A network may let a new pod's traffic pass only after a moment. */
+/** The pause between attempts. Retries are needed because a network may block a new pod's traffic for a moment. */
 const RETRY_MS = 500;
 /** How long requests that are under way may delay the safekeeper's start. */
 const GRACE_MS = 1_000;
-/** A shorter silence may be that of a busy peer. */
+/** How long a peer must be silent to be reported as unreached. A shorter silence may just mean that the peer is busy. */
 const SILENCE_MS = 3_000;
 const TIMELINES_TRIED = 3;
-/** The termination message is short. */
+/** Limits for the report, which has to fit into the container's termination message. */
 const UNREACHED_MAX = 3;
 const PROBLEM_LENGTH_MAX = 200;
 
-/** Tries what a refill needs, beside the container's work: an intact disk needs none of it, and would not show what is wrong. */
+/**
+ * Tests whether a refill would work: whether the peers can be reached, accept the token and stream WAL. It runs beside the
+ * container's other work. A start on an intact disk needs none of that, so a wrong setup would otherwise show only after a disk
+ * is lost.
+ */
 export class RefillProof {
   private readonly options: ProofOptions;
   private readonly startedMs: number;
   private readonly stop = new AbortController();
   private readonly retries = new AbortController();
   private readonly running: Promise<unknown>;
-  /** Undefined while the first request is under way. */
+  /** Why each peer was not reached, by its URL. The reason is undefined while the first request is under way. */
   private readonly unreached = new Map<string, string | undefined>();
   private reached = 0;
   private stream: Promise<void> | undefined;
@@ -49,7 +53,7 @@ export class RefillProof {
     this.running = Promise.all(urls.map((url) => this.reach(url)));
   }
 
-  /** Undefined without any peer. */
+  /** Ends the test, and returns its result. Undefined if there is nothing to report about any peer. */
   async finish(): Promise<RestoreReport['proof']> {
     const { clock } = this.options;
     this.retries.abort();
@@ -90,7 +94,7 @@ export class RefillProof {
     const client = new RestoringPeerClient({ http, url });
     const isPeer = (await client.nodeStatus(signal)).id !== ownId;
     let timelines: readonly TenantTimelineId[] = [];
-    // Unlike the status, the list needs a token.
+    // Request the list of timelines to test the token, because the request for the status needs none.
     for await (const batch of isPeer ? client.listTimelines(signal) : []) {
       timelines = batch.slice(0, TIMELINES_TRIED);
       break;
@@ -100,14 +104,17 @@ export class RefillProof {
     if (timelines.length > 0) await (this.stream ??= this.tryStream(new WalClient({ http, url }), timelines));
   }
 
-  /** Only a stream copies more than a snapshot's 1,000 segments. The WAL port has its own key. */
+  /**
+   * Tests the peer's WAL port. A timeline with more than the 1,000 segments that fit into a snapshot can be copied only through
+   * that port, which checks tokens with a key of its own.
+   */
   private async tryStream(client: WalClient, timelines: readonly TenantTimelineId[]): Promise<void> {
     const { signal } = this.stop;
     for (const timeline of timelines) {
       const view = await client.walServiceView(timeline, signal).catch(() => undefined);
       if (view?.port === undefined) return;
       const { commitLsn, localStartLsn, eviction } = view.controlFile;
-      // The peer would download an offloaded timeline to stream it.
+      // Skip an offloaded timeline, because the peer would have to download it to stream it.
       if (eviction.kind === 'Offloaded' || commitLsn <= localStartLsn) continue;
       try {
         const request = { timeline, from: lsn(commitLsn - 1n), term: undefined, clock: this.options.clock };

@@ -13,7 +13,10 @@ const PROBLEM_LENGTH_MAX = 500;
 const FAILURE_LENGTH_MAX = 300;
 const FAILURES_NAMED_MAX = 8;
 
-/** What the container tells the operator. Mistakes show here while the disk is intact, and do not stop its safekeeper. */
+/**
+ * What the `restore` container tells the operator in its termination message. Mistakes in its setup are reported here while the
+ * disk is still intact, and do not keep the safekeeper from starting.
+ */
 export class PodReport {
   private readonly log: Logger;
   private problem: string | undefined;
@@ -30,7 +33,7 @@ export class PodReport {
     this.problem ??= problem.slice(0, PROBLEM_LENGTH_MAX);
   };
 
-  /** Tries the peers until the result is disposed. */
+  /** Tests whether a refill from the peers would work, until the returned value is disposed. */
   prove(options: Omit<ProofOptions, 'onProblem'>): AsyncDisposable {
     const proof = new RefillProof({ ...options, onProblem: this.addProblem });
     return { [Symbol.asyncDispose]: async () => void (this.proof = (await proof.finish()) ?? this.proof) };
@@ -41,7 +44,8 @@ export class PodReport {
   }
 
   readonly setFailure = (failure: RestoreFailure | undefined): void => {
-    // A disk in use is checked once more without its peers, which cannot tell what the first run has found.
+    // Keep a failure that no retry removes. A disk that has timelines may be checked a second time, without its peers, and that
+    // run cannot find the first run's cause.
     if (failure !== undefined && this.failure !== undefined && isLasting(this.failure) && !isLasting(failure)) return;
     this.failure =
       failure === undefined
@@ -59,7 +63,7 @@ export class PodReport {
       this.addProblem(`--id is ${given}, but the disk belongs to safekeeper ${stored}`);
   }
 
-  /** The kubelet copies the file into the pod's status. Outside of a pod there is none. */
+  /** Writes the report as the termination message, which the kubelet copies into the pod's status. Outside of a pod it does nothing. */
   async write(dataDirectory: string, restored: number, bytes = 0): Promise<void> {
     if (!isInPod()) return;
     const quarantine = await measureQuarantine(nodeFileSystem, dataDirectory).catch(() => undefined);

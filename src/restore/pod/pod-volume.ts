@@ -9,9 +9,9 @@ const WRITABLE_FOR_OTHERS = 0o002;
 const WRITABLE_FOR_GROUP = 0o020;
 
 /**
- * Creates the data directory, which start scripts often leave to the safekeeper's container. A container that runs as
- * root, because its pod names no user, first becomes one whose files the safekeeper can use. False when the
- * directory cannot be read: the disk may be whole, so the safekeeper has to start.
+ * Creates the data directory, which start scripts often leave to the safekeeper's container. If the container runs as root
+ * because its pod names no user, it first switches to a user whose files the safekeeper can use. Returns false if the directory
+ * cannot be read. The disk may then be intact, so the safekeeper has to start.
  */
 export async function prepareVolume(dataDirectory: string, onProblem: (problem: string) => void): Promise<boolean> {
   if (process.getuid?.() === 0) {
@@ -20,7 +20,8 @@ export async function prepareVolume(dataDirectory: string, onProblem: (problem: 
       process.setgid?.(gid);
       process.setuid?.(uid);
     } catch {
-      // Without the capability the pod has named root, so the safekeeper is root, too.
+      // The change fails if the container lacks the capability for it. The pod has then asked for root explicitly, so the
+      // safekeeper runs as root, too.
     }
   }
   try {
@@ -40,7 +41,10 @@ export async function prepareVolume(dataDirectory: string, onProblem: (problem: 
   return true;
 }
 
-/** The owner of the nearest existing path. Root's volumes that others may write do not tell who will. */
+/**
+ * The user that the safekeeper probably runs as: the owner of `path`, or of its nearest existing parent. A directory that belongs
+ * to root and is writable for others does not show that user, so the user of Neon's image is assumed.
+ */
 async function findUser(path: string): Promise<{ readonly uid: number; readonly gid: number }> {
   const status = await stat(path).catch(() => undefined);
   if (status === undefined) return await findUser(dirname(path));

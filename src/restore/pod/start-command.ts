@@ -7,7 +7,8 @@ import { commandOf } from '../../domain/advice.ts';
 const CONTAINER = 'restore';
 
 /**
- * Command by which a user starts the safekeeper without waiting any longer. In a pod it uses kubectl, from outside.
+ * Command by which a user starts the safekeeper without waiting any longer. For a pod it is a `kubectl exec`, which the user runs
+ * outside the pod.
  */
 export function startCommand(dataDirectory: string, environment: Readonly<Record<string, string | undefined>>): string {
   const words = ['touch', join(dataDirectory, START_NOW_FILE_NAME)];
