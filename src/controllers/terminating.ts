@@ -10,8 +10,8 @@ export type Terminating =
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /**
- * Judges an object whose deletion has begun; undefined for any other. If a finalizer keeps the object from
- * disappearing, the operator no longer manages it, so its status must stop claiming that all is safe.
+ * Decides what to do about an object that is being deleted; undefined if it is not being deleted. The operator no longer manages such an
+ * object. So if a finalizer keeps the object from disappearing, its status must be changed, or it would go on saying that all is safe.
  */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,

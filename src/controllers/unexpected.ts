@@ -5,7 +5,7 @@ import type { Reconcile } from '../kube/queue/controller.ts';
 import type { ObjectKey } from '../kube/object.ts';
 import type { OperatorMetrics } from '../observability/operator-metrics.ts';
 
-/** Expected errors are Failures; all others are errors in this program. */
+/** Whether the error shows a bug in the operator. All errors that the operator expects are instances of `Failure`. */
 export function isUnexpected(error: unknown): boolean {
   return !(error instanceof Failure);
 }
@@ -30,7 +30,9 @@ export interface UnexpectedOptions {
 }
 
 const REPORT_TIMEOUT_MS = 10_000;
-/** Failures that last this long are reported, so that an old status does not look current. */
+/**
+ * If reconciles keep failing for this long, even with expected errors, the status says so. Otherwise the last status would look current.
+ */
 const FAILING_MAX_MS = 60_000;
 
 /** Wraps a reconcile, so that unexpected errors, timeouts and lasting failures are reported in the status. */
@@ -53,8 +55,8 @@ export function reportingErrors(
       const isStale = !signal.aborted && nowMs - sinceMs >= FAILING_MAX_MS;
       if (!isFault && !isStale) throw error;
       if (isFault) metrics.unexpectedErrors.inc({ controller });
-      // The report has its own deadline, because the reconcile may have failed for the very reason that its signal was
-      // aborted.
+      // Give the report its own deadline. The reconcile's signal cannot be used, because it may already be aborted, for example after a
+      // timeout.
       using deadline = startDeadline(REPORT_TIMEOUT_MS, 'the report of an unexpected error', NEVER_ABORTED);
       await report(key, error, deadline.signal).catch(() => undefined);
       throw error;

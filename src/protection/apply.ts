@@ -16,7 +16,7 @@ import { Registrar, type RegistrarOptions, type Registrations } from './new-pods
 export type ApplierOptions = ReplaceOptions & RegistrarOptions;
 
 export interface Applied {
-  /** The name of the cluster's own PodDisruptionBudget, if it has one now. */
+  /** The name of the PodDisruptionBudget that the operator keeps for this cluster; undefined if there is none now. */
   readonly budget: string | undefined;
   readonly hasWrittenBudget: boolean;
   /** The message with which an admission policy has refused the budget. */
@@ -27,14 +27,17 @@ export interface Applied {
 
 const READ_AGE_MS_MAX = 3_000;
 
-/** Carries out a plan. A step that fails becomes a finding, and the others still run. */
+/**
+ * Carries out the plan of a reconcile: it labels pods, writes the PodDisruptionBudget, registers the webhook and restarts pods. If one step
+ * fails, the failure is reported as a finding, and the other steps still run.
+ */
 export class Applier {
   private readonly options: ApplierOptions;
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Monotonic time at which a restart began to wait for fresh reads of the timelines. Reads from after this time count
-   * as fresh. The time stays fixed, so that the wait ends however long the reads take.
+   * Monotonic time at which a pod's restart began to wait for the operator to read the safekeeper's timelines again. Any read after this
+   * time is recent enough. The time is not moved forward during the wait, so that the wait ends however long the reads take.
    */
   private readsSinceMs: number | undefined;
 

@@ -26,7 +26,7 @@ export type ClusterProtectionOptions = ObserverOptions &
   DeadNodesOptions &
   WatchesOptions;
 
-/** Protection's part of the cluster's status. */
+/** The fields of the cluster's status that the protection controller computes. */
 export interface Outcome {
   readonly protection: ProtectionStatus;
   readonly internal: ReturnType<typeof ownInternal>;
@@ -36,7 +36,7 @@ export interface Outcome {
 
 export const UNREAD: Hold = { message: 'the operator has not read the pods' };
 
-/** Protection's fields of `status.internal`. */
+/** Picks the fields of `status.internal` that the protection controller owns. */
 export function ownInternal({
   refusedDryRun,
   provenPodDigest,

@@ -47,7 +47,7 @@ export interface ObserverOptions extends WakeUps {
   readonly stop: AbortSignal;
 }
 
-/** All that one reconcile decides on. */
+/** Everything that the operator has read for one reconcile. `plan` decides on these facts alone. */
 export interface Observed extends Evidence {
   readonly generation: number | undefined;
   /** False while the cluster is paused, or cannot be scanned. */
@@ -166,8 +166,8 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // While all safekeepers are up, leave older WAL positions in the pods' rosters, which saves writes. That is safe,
-    // because a volume can be rolled back only while its safekeeper is down.
+    // While all safekeepers are up, do not update the WAL positions in the pods' rosters, which saves writes. `restore` uses those
+    // positions to notice a volume that was rolled back, and a volume can be rolled back only while its safekeeper is down.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -229,8 +229,8 @@ export class Observer {
   }
 
   /**
-   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for the advice in findings, and are
-   * read rarely. The exception is while a person has to remove an obstacle, so that the advice ends soon afterwards.
+   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for the advice in findings, and are read rarely. They
+   * are read more often while a person has been told to remove an obstacle, so that the advice disappears soon after the obstacle does.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
@@ -261,9 +261,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change. With a stale workload, a new pod would look
-    // outdated. And if the rollout guard were turned off, outdated pods would look current, and lose the guard's label
-    // too early.
+    // Read the workloads again whenever the pods or the spec change. Compared with an old copy of its workload, a new pod would look
+    // outdated, and an outdated pod would look current. If `guardRollouts` was just turned off, that outdated pod would lose its label
+    // `guarded` too early.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
@@ -308,7 +308,7 @@ export class Observer {
     const closed = closedBudget(view, source.pods.selector, 'a dry run');
     const tryClosing = () => tryBudget(this.options.client, round.object, closed, round.signal);
     const lifetimeMs = protection === undefined ? SLOW_RECHECK_MS : BUDGET_TRIAL_MS;
-    // Other errors are ignored here, because the real write reports them.
+    // Ignore errors of this dry run other than a policy's refusal. The real write of the PodDisruptionBudget reports them.
     const refusal = await this.recent.closing.get(closed.spec, lifetimeMs, tryClosing).catch(() => undefined);
     return { ...budgets, refusal: refusal ?? this.budgetRefusal };
   }

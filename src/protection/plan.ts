@@ -101,8 +101,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If the repair has changed, restart no pod until that change is stored in the status, because only then is the next
-  // repair planned. Meanwhile a rollout could take a pod that only the next repair may restart.
+  // If this reconcile changes `status.protection.repair`, restart no pod now. The next repair is planned only after that change is stored,
+  // and until then a rollout could restart a pod that ought to wait for its repair.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -111,8 +111,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
 }
 
 /**
- * Plans the deletion of a pod that cannot start because of `restore`. That happens only once the status tells the
- * webhook to leave `restore` out of the new pod.
+ * Plans the deletion of a pod that cannot start because of its `restore` container. The pod is deleted only after
+ * `status.protection.withheld` tells the webhook to create the new pod without `restore`.
  */
 function planTakingBack(observed: Observed): Restart | undefined {
   const { pod, safekeeper } = findStuck(observed) ?? {};
@@ -139,7 +139,10 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
   );
 }
 
-/** Gives temporary blockers a fixed message. Otherwise each change would rewrite the statuses of many timelines. */
+/**
+ * Replaces the reasons against a restart that end by themselves with one fixed message. The reasons are quoted in the timelines' statuses,
+ * so each change of their text would cause a write to many timelines.
+ */
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);
   if (lasting.length === blockers.length) return lasting;

@@ -41,15 +41,15 @@ export class Recent<Value> {
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
 /**
- * The lifetime of cached results that are dropped anyway at each known change. It matters only if a change goes
+ * How long a result stays cached if every known change already clears it from the cache. This limit matters only if a change goes
  * unnoticed.
  */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;
 
 /**
- * Reads whether the operator has a permission. A missing one is checked again more often than a granted one: somebody
- * is waiting for it, while a granted one is rarely revoked.
+ * Reads whether the operator has a permission. A missing permission is checked again more often than a granted one, because a person who
+ * grants it wants to see the effect soon, whereas permissions are rarely revoked.
  */
 export async function readPermission(recent: Recent<boolean>, input: unknown, ask: () => Promise<boolean>) {
   return (await recent.get(input, GRANTED_RECHECK_MS, ask)) || (await recent.get(input, RECHECK_MS, ask));

@@ -47,7 +47,7 @@ interface Entry {
   readonly closed: AbortController;
   /** Monotonic time at which the cluster's last reconcile began. */
   reconciledAtMs: number;
-  /** The least time from the start of the last reconcile to the next one that a change triggers. */
+  /** The minimum time between the start of one reconcile and the start of the next, if a change triggers the next. */
   stepMs: number;
   /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
@@ -126,8 +126,8 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // Wait at least four times as long as this reconcile took. In a large cluster, protection must leave most of the
-    // CPU time to the rescues themselves.
+    // During a rescue, pause for at least four times as long as this reconcile took. In a large cluster these reconciles would otherwise
+    // take CPU time away from the rescues.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;
@@ -196,8 +196,8 @@ export class ProtectionReconciler {
 }
 
 /**
- * Makes `status.maintenance` refuse while the PodDisruptionBudget would refuse an eviction, even if the timelines allow
- * it.
+ * Sets `status.maintenance.allowed` to false while the PodDisruptionBudget would refuse an eviction, even if the timelines could spare a
+ * safekeeper.
  */
 function withHold(ofTimelines: Maintenance, hold: Hold | undefined): Maintenance {
   return ofTimelines.allowed && hold !== undefined ? { ...ofTimelines, ...hold, allowed: false } : ofTimelines;

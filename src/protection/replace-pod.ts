@@ -29,8 +29,8 @@ export interface ReplaceOptions {
 }
 
 /**
- * Evicts or deletes the pod of a restart, and the pods that a rescue restarts with it. Returns what it has done. New volumes
- * have their own steps, in nodes/new-disk-steps.ts.
+ * Evicts or deletes the pod that is to be restarted, and any pods that a rescue restarts together with it. Returns the restarts that it has
+ * carried out. Pods that get a new volume are removed elsewhere, in nodes/new-disk-steps.ts.
  */
 export async function replacePods(
   options: ReplaceOptions,
@@ -78,8 +78,8 @@ async function confirm(
   { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
-  // Go on only if the stored status has the same `repair` and `withheld` as this plan. The webhook reads them from
-  // there, and a stored repair makes two operators agree on the same pod.
+  // Go on only if the status on the API server has the same `repair` and `withheld` as this plan. The webhook reads those fields from the
+  // status when it builds the new pod. And if two operators run at once, the stored `repair` makes both restart the same pod.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
@@ -98,8 +98,8 @@ async function confirm(
   const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
   const now = { ...view, pods, owners, sites, status, nowMs };
   if (blockersOf(now, same, purpose).length > 0) return [];
-  // A restart for a rescue waits until the stored status names the replicas to create (the seeds), because the new pod
-  // learns of them from there.
+  // For a rescue, delete the pod only after the status on the API server names the new replicas (the seeds) that `restore` has to create.
+  // The webhook copies them from the status into the new pod.
   const seedsOf = (identities: readonly Identity[] | undefined, each: Pod) =>
     identities?.find(({ id }) => id === idOf(now, each))?.acceptedLosses;
   const companions = companionsOf(now, wanted(), same).filter((each) => seedsOf(view.identities, each) !== undefined);

@@ -29,7 +29,10 @@ const PURPOSES: Readonly<Record<string, string>> = {
   [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
 };
 
-/** Builds protection's part of the status. All that has happened to a pod also gets an event and a log line. */
+/**
+ * Builds the field `status.protection`. It also sends an event and writes a log line for each pod that was removed or refilled, and for
+ * each failed repair.
+ */
 export class Reporter {
   private readonly options: ReporterOptions;
   private previous: ClusterView | undefined;

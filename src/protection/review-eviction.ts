@@ -11,8 +11,8 @@ export interface EvictionRequest {
 }
 
 /**
- * Answers an eviction as the operator's own PodDisruptionBudget would: why the pod has to stay, or undefined. If the
- * pod may go, this also takes the lock that lets one pod stop at a time (turn.ts).
+ * Decides on an eviction as the operator's own PodDisruptionBudget would. Returns why the pod has to stay, or undefined if it may be
+ * evicted. In the latter case it also takes the lock that lets only one pod stop at a time (turn.ts).
  */
 export async function reviewEviction(
   client: Pick<KubeClient, 'mergePatch'>,

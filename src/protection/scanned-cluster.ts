@@ -30,7 +30,10 @@ export interface RepairOutlook {
   readonly hasPodVolume?: boolean | undefined;
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
-  /** Set if its repair waits for another one, and it may stop once the timelines that lack a replica have no computes. */
+  /**
+   * Set if this safekeeper's repair has to wait for another safekeeper's repair, but it could be stopped safely once the computes of all
+   * timelines that lack a replica are stopped.
+   */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
   /** The last failure of the pod's `restore` container. */
@@ -39,7 +42,7 @@ export interface RepairOutlook {
 
 export type ScannedClusters = (key: ObjectKey) => ScannedCluster | undefined;
 
-/** All that protection needs of the cluster controller, beside the status. */
+/** What the protection controller needs from the cluster controller, in addition to the cluster's status. */
 export interface ScannedCluster {
   readonly isPaused: boolean;
   /** Whether any timeline's rescue is under way. */
@@ -59,17 +62,20 @@ export interface ScannedCluster {
   readonly readSince: (id: number, sinceMs: number) => boolean;
   /** The wanted repairs of the safekeepers that may be restarted now. */
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
-  /** What a restart of the safekeeper would repair, whoever does it. */
+  /**
+   * The bad replicas that `restore` would replace, and the accepted losses that it would apply, at the next restart of the safekeeper's
+   * pod. It does not matter who restarts the pod.
+   */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
-  /** Whether this decision of a person is known to be under way now, for the timeline given as `tenant/timeline`. */
+  /** Whether the operator is currently carrying out this decision of a person, for the timeline given as `tenant/timeline`. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
    * Tells the timelines what will happen to their bad replicas. `refusalOfAll` says why `repair --all` would refuse.
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
-   * The timelines for the rosters; undefined before the first scan. The positions in `kept` are reused as long as the
-   * WAL has only grown.
+   * The timelines and their WAL positions, as they go into the pods' rosters. Undefined before the first scan. A position in `kept` is
+   * returned unchanged if the timeline's WAL has only grown since, which saves writes.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */

@@ -4,26 +4,23 @@ import type { Clock } from '../base/clock.ts';
 export interface WakeUps {
   readonly clock: Clock;
   /**
-   * Requests a reconcile after the delay. The earliest request wins. A reconcile clears all requests, so it has to
-   * repeat those that are not due yet.
+   * Requests a reconcile after the delay. Of several requests, the one that is due first counts. Each reconcile clears all requests, so
+   * callers must request again in every reconcile until their time has come.
    */
   readonly requestReconcile: (delayMs?: number) => void;
   /**
-   * Requests a reconcile for changes that come in bursts: at once, but no sooner than `STEP_MS` after the last one
-   * began.
+   * Requests a reconcile after a change. It starts as soon as possible, but no sooner than `STEP_MS` after the last reconcile began, so
+   * that a burst of changes causes only a few reconciles.
    */
   readonly noteChange: () => void;
 }
 
 /**
- * The least time between reconciles that changes trigger. It is also the interval of reconciles during a restart or a
- * volume replacement, which wait for things that no watch reports: reads of timelines, claims and backoffs.
+ * The minimum time between two reconciles that changes trigger. During a restart or a volume replacement, the cluster is also reconciled at
+ * this interval, because those wait for things that no watch reports: reads of timelines, changes of claims, and the end of a backoff.
  */
 export const STEP_MS = 2_000;
-/**
- * Replaces `STEP_MS` after a change during a rescue. It is short because commits are waiting, and each restart takes
- * three reconciles.
- */
+/** Used instead of `STEP_MS` during a rescue. It is short because commits are waiting, and each restart of a pod takes three reconciles. */
 export const RESCUE_STEP_MS = 250;
 /** The longest pause between two reconciles. A request for a later time is therefore never needed. */
 export const RESYNC_MS = 30_000;

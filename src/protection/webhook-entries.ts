@@ -6,8 +6,8 @@ import { awaitedClaims } from './pods/steering.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /**
- * The webhook entries that the cluster needs. It gets none unless the operator may change its pods, because that
- * permission is how an administrator consents to the webhook.
+ * The entries that the cluster needs in the webhook's configuration. The cluster gets no entries unless the operator has the permission to
+ * change its pods. By granting that permission, an administrator consents to the webhook.
  */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   const { spec, mayChange, budgets, evictionWebhook, identities, nowMs } = evidence;

@@ -10,11 +10,10 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
-// Decides when new pods get no `restore` (it is *withheld*), because that container keeps them from starting. A pod
-// without `restore` is better than no pod, unless the spec says `failurePolicy: Fail`, or the pod's disk may need a
-// refill.
+// Decides when to leave `restore` out of new pods (to *withhold* it), because that container keeps them from starting. A pod without
+// `restore` is better than no pod. There are two exceptions: the spec says `failurePolicy: Fail`, or the pod's disk may need a refill.
 
-/** A safekeeper that the operator has evicted, and that `restore` keeps from coming back. */
+/** A safekeeper that the operator has evicted, and whose new pod cannot be created or started because of the `restore` container. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
   readonly safekeeper: number;
   /** The new pod; undefined if the API server refuses it. */
@@ -54,8 +53,8 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Do not begin to withhold `restore` while all pods are gone or starting. The proof that the image can be pulled has
-  // then merely gone with the old pods, and this is when the disks are most likely to need `restore`.
+  // Do not begin to withhold `restore` while all pods are gone or starting. At such a time no pod shows that the image can be pulled, but
+  // that does not mean that it cannot. And it is when the disks are most likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -64,8 +63,8 @@ function foresee(
 }
 
 /**
- * The operator's last eviction, as long as the evicted safekeeper is not back. `restore` is taken out of a pod only
- * after such an eviction, because only then is the disk known to have been intact.
+ * The operator's last eviction, as long as the evicted safekeeper is not back. The operator replaces a pod by one without `restore` only
+ * after such an eviction, because only then does it know that the disk was intact.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -112,9 +111,8 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * How the `restore` container has failed to run. Undefined if it is still working, or if it has written a report. A
- * `restore` that can write a report always lets an intact disk start, so if it holds the pod back, the disk is the
- * cause.
+ * How the `restore` container has failed to run. Undefined if it is still working, or if it has written a report. A report shows that the
+ * container itself works. A working `restore` never keeps a safekeeper with an intact disk from starting, so the problem is then the disk.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

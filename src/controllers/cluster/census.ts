@@ -25,8 +25,8 @@ export interface Census {
   readonly undecidedCount: number;
   readonly rescuingCount: number;
   /**
-   * Whether the command `rescue` could begin any plan. That command sees only timelines that have a SafekeeperTimeline
-   * object.
+   * Whether the command `rescue` could start the rescue of at least one timeline now. That command sees only timelines that have a
+   * SafekeeperTimeline object.
    */
   readonly isAnyRescuable: boolean;
   /** Timelines that were given up. They are in no other count. */
@@ -37,11 +37,14 @@ export interface Census {
   readonly lostOn: ReadonlyMap<SafekeeperId, number>;
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
-  /** A timeline whose term is higher than a fence at the current time would choose, as `tenant/timeline`. */
+  /**
+   * A timeline, as `tenant/timeline`, whose term is ahead of the operator's clock. Fences derive their terms from the time, and this
+   * timeline's term is already higher than that.
+   */
   readonly aheadOfClock: string | undefined;
   /**
-   * Like `maintenance.detached`, but without timelines that have a replaced member, because computes learn of a
-   * successor only later.
+   * Safekeepers to which a compute does not stream, as in `maintenance.detached`. Timelines with a replaced member are left out, because it
+   * is expected that their computes do not know the successor yet.
    */
   readonly detached: readonly SafekeeperId[];
 }
@@ -49,10 +52,9 @@ export interface Census {
 const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying', 'Rescuing']);
 
 /**
- * Counts the timelines, and decides whether a safekeeper may stop. Timelines without a replica to spare block
- * maintenance: their commits would stop, and one more lost disk could lose commits. Running migrations block it too: if
- * a safekeeper is away when it should give up a timeline, the storage controller deletes its replica later, and with it
- * WAL in remote storage.
+ * Counts the timelines, and decides whether a safekeeper may be stopped. A timeline without a replica to spare forbids that: its commits
+ * would stop, and one more lost disk could lose commits. A running migration forbids it too. If a safekeeper is down when a migration takes
+ * a timeline away from it, the storage controller deletes that replica later, and that deletion also removes WAL from remote storage.
  */
 // oxlint-disable-next-line complexity
 export function takeCensus(

@@ -10,13 +10,13 @@ import { REASONS } from '../../domain/conditions/reasons.ts';
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**
- * Seals of timelines that the operator does not know, for example after all disks were wiped and the SafekeeperCluster
- * was created again. No restart lifts them, because the disks may just as well have been lost by accident.
+ * Seals of timelines that the operator does not know, for example after all disks were wiped and the SafekeeperCluster was created again.
+ * Only a person can remove these seals, because the operator cannot tell whether the disks were wiped on purpose or lost by accident.
  */
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
   readonly pods: readonly SafekeeperPod[];
-  /** Set if the operator knows no timeline at all, and most pods have reported such seals. */
+  /** Set if the operator knows no timeline at all, and most pods have seals of unknown timelines. */
   readonly areAllThereIs: boolean;
 }
 

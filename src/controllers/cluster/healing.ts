@@ -38,8 +38,8 @@ export function healingOf(
 }
 
 /**
- * How many timelines were healed between two counts. It takes the smaller of the changes in `degraded` and `redundant`,
- * because a deletion also lowers the former, and a new timeline also raises the latter.
+ * How many timelines were healed between two counts. It is the fall of `degraded` or the rise of `redundant`, whichever is smaller. Neither
+ * alone would do: a deleted timeline also lowers `degraded`, and a new timeline also raises `redundant`.
  */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);

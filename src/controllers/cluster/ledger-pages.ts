@@ -6,8 +6,8 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { PageStore } from '../state/ledger.ts';
 import { unlessGone } from '../timeline/stale-input.ts';
 
-// The ledger's ConfigMaps. They have no owner reference, because Argo CD refreshes an application whenever a child of its
-// resources changes. So the operator removes them itself.
+// Access to the ConfigMaps of the ledger. They have no owner reference to the SafekeeperCluster, because Argo CD would then refresh its
+// application at every write to them. So Kubernetes does not delete them with the cluster, and the operator has to.
 
 export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergePatch'>;
 
@@ -49,8 +49,8 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
 }
 
 /**
- * Removes the ledger pages of deleted clusters. A cluster's journal (see state/ledger.ts) is removed last, so it shows
- * whether anything is left to remove.
+ * Removes the ledger data of deleted clusters from the ConfigMaps. A cluster's journal (see state/ledger.ts) is removed last. So if the
+ * journal is gone, nothing else of that cluster is left, and the other ConfigMaps need not be read.
  */
 export async function removeOrphanedPages(
   client: LedgerClient,

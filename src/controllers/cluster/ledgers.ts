@@ -31,8 +31,8 @@ interface Open {
 }
 
 /**
- * The pause between two writes of the ledger, so that changes are written together. Each shard that was written adds
- * `SHARD_PAUSE_MS`. With all shards that makes 44 s, so a change is still stored within a minute.
+ * The pause between two writes of the ledger, so that changes are written together. The pause grows by `SHARD_PAUSE_MS` for each of the
+ * ledger's shards that was just written. The longest pause is 44 s, so a change is still stored within a minute.
  */
 const WRITE_PAUSE_MS = 20_000;
 const SHARD_PAUSE_MS = 1_500;
@@ -63,8 +63,8 @@ export class Ledgers {
   }
 
   /**
-   * Reads the cluster's ledger into the table. Throws while the ledger cannot be read, because replicas that went back
-   * in time could be called safe without it.
+   * Reads the cluster's ledger into its `TimelineTable`. Throws while the ledger cannot be read, because without the ledger the operator
+   * could mistake a replica that was rolled back for a healthy one.
    */
   async load(cluster: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
     const { metadata } = cluster;
@@ -79,8 +79,8 @@ export class Ledgers {
     try {
       await ledger.load(signal);
     } catch (error) {
-      // Go on if the operator's role allows no ConfigMaps, because nothing was stored then either. The first write
-      // reports the missing permission.
+      // If the operator has no permission to read the ConfigMaps, go on without the ledger: it could not have stored one either. The first
+      // attempt to write will report the missing permission.
       if (!isApiError(error, 'Forbidden') || this.awaitsPermission(cluster)) throw error;
     }
     this.refusedSinceMs.delete(keyOf(cluster));

@@ -21,8 +21,8 @@ export function repairsOf(
   cluster: ClusterRuntime,
   crashing: readonly SafekeeperId[] = [],
 ): ReturnType<typeof findRepairs> {
-  // Restart nothing during a migration. If a safekeeper is away when it should give up a timeline, the storage
-  // controller deletes its replica later, and with it the timeline's WAL in remote storage.
+  // Restart no safekeeper during a migration. If a safekeeper is down when a migration takes a timeline away from it, the storage
+  // controller deletes that replica later, and that deletion also removes the timeline's WAL from remote storage.
   if (cluster.migrations?.isBusy === true) return new Map();
   const isAutomatic = cluster.spec.recovery.mode === 'Automatic';
   const records = [...cluster.timelines.values()];
@@ -46,8 +46,8 @@ function repairableIds(cluster: ClusterRuntime): number[] {
 }
 
 /**
- * The fields of the status that say which safekeeper may stop. Each safekeeper's entry also names the pod, and its
- * count of container restarts, for which that was determined.
+ * The fields of the status that say which safekeeper may be stopped. Each safekeeper's entry also has the pod's UID and restart count at
+ * the time of the scan, so that readers can tell when the entry is out of date.
  */
 export function maintenanceOf(
   cluster: ClusterRuntime,
@@ -85,7 +85,7 @@ export function maintenanceOf(
 }
 
 function placeOf({ pods, safekeepers }: ClusterRuntime, id: SafekeeperId, url: string) {
-  // Name no pod for a safekeeper that has none, because its old address may belong to another safekeeper's pod.
+  // If the safekeeper has no pod, do not look one up by its old address, which may belong to another safekeeper's pod by now.
   const pod =
     safekeepers.get(id)?.isAbsent === true
       ? undefined

@@ -55,8 +55,8 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // Another operator's Lease in the status counts only after we have written ours there. Before that, it may be left
-    // from an earlier operator.
+    // A foreign Lease in the status shows that another operator is running only if it has replaced our own Lease there. If we have never
+    // written ours, the foreign Lease may be left from an earlier installation.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(
@@ -121,7 +121,10 @@ function when<Detail>(detail: Detail | undefined, describe: (detail: Detail) => 
   return detail === undefined ? undefined : describe(detail);
 }
 
-/** What is wrong, by reason. Only the step for leftover seals depends on more than the reason. */
+/**
+ * The message for each problem that exists, by reason. `LeftoverSeals` also carries its advice, which names pods; the advice for the other
+ * reasons is fixed.
+ */
 type Problems = { readonly [Key in keyof typeof NOTICE_STEPS]?: string | undefined } & {
   readonly LeftoverSeals?: Alarm | undefined;
 };

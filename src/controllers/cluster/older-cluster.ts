@@ -9,9 +9,9 @@ export interface SafekeeperLocation {
 }
 
 /**
- * Finds an older SafekeeperCluster in the same namespace that has one of these safekeepers, for example after a rename
- * in Git. Only one of them may manage the safekeepers, because a pause or a limit of one would not bind the other.
- * Other namespaces are ignored: their objects must have no effect here.
+ * Finds an older SafekeeperCluster in the same namespace that has one of these safekeepers, for example after a rename in Git. Only the
+ * older cluster may manage the safekeepers, because otherwise each would act without regard to the other's pause and limits. Other
+ * namespaces are ignored, so that a user of one namespace cannot disable a cluster in another.
  */
 export function findOlderCluster(
   object: SafekeeperCluster,

@@ -62,7 +62,7 @@ const SETTLING_POLL_MS = 100;
  */
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
-  /** For each cluster, the circumstances under which its timelines were last enqueued. */
+  /** For each cluster, its members, spec, pause and reachability at the time when its timelines were last enqueued. */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   private readonly refills: Refills;
 
@@ -304,7 +304,8 @@ export class ClusterReconciler {
     const { registry, objects, ledgers, clock } = this.options;
     const known = registry.timelinesOf(keyOf(cluster));
     if (known !== undefined && known.uid === cluster.metadata.uid) return known;
-    // Reverse the order of precedence: of several objects for one timeline, the table uses the last.
+    // If several SafekeeperTimelines name the same timeline, the table uses the last one in the list. So pass them in reverse order of
+    // precedence.
     const table = new TimelineTable(
       cluster,
       byPrecedence(objects.byIndex('cluster', keyOf(cluster))).toReversed(),

@@ -11,10 +11,10 @@ export interface Recreated {
 }
 
 /**
- * Finds replicas that were lost and created again since the scan `before`. A compute creates a replica within a second,
- * and may have refilled it by now. Without a generation Neon stores no creation time, so such a replica is recognized
- * by metrics: the safekeeper's new process has written all of its WAL, although the old process already had the
- * timeline. Throws only if the signal is aborted.
+ * Finds replicas that were lost, and that a compute has created again, since the scan `before`. Such a replica is easy to miss: a compute
+ * creates it within a second, and may have sent it all WAL by now. Without membership generations Neon stores no creation time, so the
+ * safekeeper's metrics are used instead. They show that the new process has written the replica's WAL from its very start, although the old
+ * process already had the timeline. Throws only if the signal is aborted.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,

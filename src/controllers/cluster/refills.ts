@@ -7,8 +7,8 @@ import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /**
- * The time between two readings of a refill's progress. The first reading waits this long too, because most starts are
- * over by then.
+ * The time between two readings of a refill's progress. The first reading is also delayed by this time, because most pods have started by
+ * then and need no reading.
  */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;

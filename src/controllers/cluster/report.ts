@@ -22,7 +22,8 @@ export interface ClusterReporterOptions {
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
   /**
-   * Removes fields that the CRD on the API server does not know. Otherwise the status would look changed every time.
+   * Removes fields that the CRD on the API server does not know. The API server drops such fields, so the new status would otherwise always
+   * differ from the stored one.
    */
   readonly storable: (status: SafekeeperClusterStatus) => SafekeeperClusterStatus;
 }

@@ -9,9 +9,15 @@ import { movesOf } from '../state/replacements.ts';
 
 /** What the reconciles of timelines depend on, apart from their replicas. */
 export interface Circumstances {
-  /** Who the members are or should be. A change here affects every timeline. */
+  /**
+   * The cluster's safekeepers, and those that are being replaced or drained, as one string. If it changes, every timeline is reconciled
+   * again.
+   */
   readonly members: string;
-  /** The other circumstances. A change here affects only timelines that are being worked on, or that have an object. */
+  /**
+   * The spec, the pause, and which safekeepers are reachable. If one of them changes, only timelines that are being worked on, or that have
+   * a SafekeeperTimeline object, are reconciled again.
+   */
   readonly rest: readonly unknown[];
 }
 

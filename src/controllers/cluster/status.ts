@@ -177,7 +177,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
 function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: SafekeeperClusterStatus): boolean {
   return safekeepers.some(({ id, disk }) => {
     const known = before.safekeepers?.find((each) => each.id === id)?.disk;
-    // A missing value is no change: a restarted operator has not read the disk yet.
+    // If the new status has no value, that is no reason to write it: after a restart the operator has not read the free space yet.
     if (disk === undefined || known === undefined) return disk !== undefined;
     return Math.abs(disk.freeBytes - known.freeBytes) > disk.capacityBytes / 100;
   });
@@ -240,7 +240,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // Safekeepers that were never read may have any timelines.
+  // If no timeline is known but no safekeeper could be read either, there may still be timelines.
   const isUnread = census.counts.total === 0 && !census.maintenance.allowed;
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];

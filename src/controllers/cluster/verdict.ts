@@ -16,7 +16,10 @@ import { findForgottenSeals } from './forgotten-seals.ts';
 import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
-  /** The causes whose advice is appended to the message. Absent if the advice comes from timelines or node outages. */
+  /**
+   * The causes for which advice is appended to the cluster's message. Absent if the advice is given elsewhere: in the timelines' statuses,
+   * or in the status of a node outage.
+   */
   readonly causes?: readonly Cause[] | undefined;
 }
 
@@ -90,7 +93,10 @@ function unlessPlanned(
   return { ...verdict, reconciling: 'Restarting', message, causes: [{ kind: 'PlannedRestart' }] };
 }
 
-/** Safekeepers that respond to the operator, but that a compute may not find by their name. */
+/**
+ * Safekeepers that respond to the operator, but whose pod is not ready. DNS drops the name of such a pod, so a compute may not find the
+ * safekeeper.
+ */
 function unreadyIds({ expected, podSearch, podWatch }: ClusterRuntime): SafekeeperId[] {
   const isUnready = (id: SafekeeperId) =>
     podSearch?.pods?.some((pod) => pod.uid === podWatch.runOf(id)?.uid && pod.isUnready === true) === true;
@@ -222,7 +228,10 @@ function allDisksEmpty(count: number): ClusterVerdict {
   return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
-/** Replaced safekeepers whose pods still run `restore`. They wait there for ever, and no longer count as expected. */
+/**
+ * Safekeepers in `spec.replace` that have a pod in which `restore` is running. `restore` never lets such a safekeeper start, and the
+ * operator no longer expects it to respond.
+ */
 function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
   return [...spec.replace.keys()].filter(
     (id) => podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true,
@@ -267,8 +276,7 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // Pods come first: their problem is more specific than that of their safekeeper, which only says that no pod
-  // responds.
+  // Put pods before safekeepers. A pod's problem says what is wrong, whereas its safekeeper's problem only says that no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;

@@ -18,7 +18,7 @@ export type RecoveryResult =
       readonly kind: 'Recovered';
       readonly fromLsn: Lsn;
       readonly toLsn: Lsn;
-      /** The statuses from the final read, and the recipient's status after the pull. */
+      /** The replicas' statuses from the last read before the pull, and the recipient's status after the pull. */
       readonly reads: Observation;
     }
   /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
@@ -26,8 +26,8 @@ export type RecoveryResult =
       readonly kind: 'Discarded';
       readonly message: string;
       /**
-       * The API server did not confirm the objects. That says nothing about safekeepers, so it does not count as a
-       * failed attempt.
+       * Set if the recovery was discarded because the SafekeeperTimeline or SafekeeperCluster on the API server no longer allows it, or
+       * could not be read. That is no fault of a safekeeper, so it does not count as a failed attempt.
        */
       readonly isByApiServer?: true;
     }
@@ -39,7 +39,7 @@ export type RecoveryResult =
       readonly kind: 'Failed';
       readonly reason: Reason;
       readonly message: string;
-      /** The position that the restored replica should have reached, if it has not. */
+      /** Set if the restored replica could not be verified: the position that it must reach before it counts as complete. */
       readonly promised?: RecordedReplica;
     };
 
@@ -164,8 +164,9 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Store a position after the end of the failed replica, in its own last term, so that later reads see that it lacks
-    // WAL. The promised LSN alone would not do, because a log that ends in an older term may be longer than that.
+    // Record that the replica should reach at least one byte past its current end, in its own last term. Later reads then see that it lacks
+    // WAL. The LSN that the copy should have reached would not always show that, because a replica whose WAL ends in an older term may
+    // extend beyond that LSN.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

@@ -16,7 +16,8 @@ import type { Copied, RecoveryResult } from './conclude.ts';
 import type { Observer } from './replica-reads.ts';
 import { MENTIONS } from '../../domain/advice.ts';
 
-// A safekeeper's pull checks no byte, so the operator compares the witnesses before it and reads the copy back.
+// A safekeeper does not verify the WAL that it pulls. So the operator compares the witnesses' WAL before the pull, and reads the new copy
+// back afterwards.
 
 export type Failed = Extract<RecoveryResult, { kind: 'Failed' }>;
 
@@ -108,8 +109,8 @@ export async function refuseCopy(
 }
 
 /**
- * Reports a witness with wrong bytes as damaged. This is done only once the copy is known to be sound, because until
- * then the recovery needs that witness.
+ * If the comparison found wrong bytes on a witness, reports that witness as damaged. This is done only after the new copy was verified,
+ * because until then the recovery needs that witness.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
@@ -123,7 +124,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // Offloaded WAL is copied within remote storage, and a safekeeper does not report when that fails.
+  // The donor's WAL was not compared, because it is offloaded. The pull then copies it within remote storage, and a safekeeper does not
+  // report when that fails, so check that the recipient's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

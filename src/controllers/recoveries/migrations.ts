@@ -55,11 +55,14 @@ export interface Outage {
 export class Migrations {
   private readonly options: MigrationsOptions;
   private readonly running = new Set<ObjectKey>();
-  /** Timelines that wait for their turn, in order: those whose members are being changed, and the others. */
+  /**
+   * The timelines that wait for their turn, in order of arrival. `begun` has those whose migration is already half done, and `waiting` has
+   * the others.
+   */
   private readonly begun = new Set<ObjectKey>();
   private readonly waiting = new Set<ObjectKey>();
   private readonly failures = new Map<ObjectKey, FailedMigration>();
-  /** Why requests were not sent when it was their turn. */
+  /** For each timeline whose request was not sent when its turn came, the reason. */
   private readonly objections = new Map<ObjectKey, string>();
   /** The last members that the storage controller has confirmed, also for timelines that are no longer tracked. */
   private readonly confirmed = new LRUCache<ObjectKey, string>({
@@ -91,13 +94,13 @@ export class Migrations {
     return this.begun.size + this.waiting.size;
   }
 
-  /** Failures of the same kind of request. */
+  /** The timeline's failed requests, if they were of this `kind`. */
   failure(key: ObjectKey, kind: Migration['kind']): FailedMigration | undefined {
     const failure = this.failures.get(key);
     return failure?.kind === kind ? failure : undefined;
   }
 
-  /** Set from the first request without a response until the next response. */
+  /** Set while the storage controller is unreachable: from the first request without a response until the next response. */
   get controllerOutage(): Outage | undefined {
     return this.outage;
   }
@@ -111,7 +114,7 @@ export class Migrations {
     return this.outage?.problem ?? this.objections.get(key) ?? this.failures.get(key)?.problem;
   }
 
-  /** Whether the storage controller has confirmed these members, and so has told computes. */
+  /** Whether the storage controller has confirmed that the timeline has these members. If so, it has also told the computes. */
   isConfirmed(key: ObjectKey, members: readonly SafekeeperId[]): boolean {
     return this.confirmed.get(key) === setKey([members]);
   }
@@ -133,7 +136,10 @@ export class Migrations {
     if (this.begun.delete(key) || this.waiting.delete(key)) this.announce();
   }
 
-  /** Leaves the turn to others, because the request must not be sent now. The next reconcile decides again. */
+  /**
+   * Gives the timeline's turn to the next one in the queue, because its request must not be sent now; `objection` says why. The timeline's
+   * next reconcile decides again.
+   */
   postpone(key: ObjectKey, objection: string): void {
     this.objections.set(key, objection);
     this.pass(key);
@@ -154,7 +160,8 @@ export class Migrations {
     this.waiting.delete(key);
     this.running.add(key);
     this.objections.delete(key);
-    // Forget the last confirmation. It may name the same members, although they have changed in between.
+    // Forget which members the storage controller last confirmed. They may equal this request's target, although the timeline has had other
+    // members in between.
     this.confirmed.delete(key);
     void this.run(key, timeline, migration, areReachable).finally(() => {
       this.running.delete(key);
@@ -259,8 +266,8 @@ export class Migrations {
   }
 
   /**
-   * Sends the request, and repeats it in the controller's order if necessary. The storage controller treats the same
-   * safekeepers in another order as another migration.
+   * Sends the migration request. If the storage controller is already migrating to the same safekeepers, but lists them in another order,
+   * the request is repeated in that order. The controller would otherwise treat it as a different migration, and refuse it.
    */
   private async migrate(
     timeline: TenantTimelineId,

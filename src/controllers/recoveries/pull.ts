@@ -62,9 +62,9 @@ export async function pull(
 }
 
 /**
- * Creates the replica of a timeline that never had a compute, because its donor has no WAL file and cannot send a
- * snapshot. Undefined if the donor has been written to by now. The new replica can vote before it gets its term. That
- * is safe, because no leader is elected without one of the fenced witnesses.
+ * Creates the replica of a timeline that never had a compute. A pull cannot do that, because the donor has no WAL file and so cannot send a
+ * snapshot. Returns undefined if the donor has received WAL by now. For a moment the new replica can vote although its term has not been
+ * raised yet. That is safe, because a compute also needs the vote of a witness, and the witnesses are fenced.
  */
 export async function createUnwritten(
   { timeline, intent }: PullOrder,
@@ -83,8 +83,8 @@ export async function createUnwritten(
 }
 
 /**
- * Makes the new replica forget the partial segments that its donor had uploaded. Call it right after the pull: the
- * recipient may upload its own partial segment at any time, and then deletes the others.
+ * Makes the new replica forget the partial segments that its donor had uploaded. Call it right after the pull. The recipient may upload a
+ * partial segment of its own at any time, and would then delete the donor's uploads from remote storage.
  */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },

@@ -6,7 +6,7 @@ import type { Slot } from './admission/admission.ts';
 import { recover, type RecoveryOrder, type RecoveryPhase, type RecoveryProgress } from './run-recovery.ts';
 import type { RecoveryResult } from './conclude.ts';
 
-/** Input of {@link recover}, without what the task adds. */
+/** The input of {@link recover}, except for `takeTurn`, which the `RecoveryTask` supplies. */
 export type TaskOrder = Omit<RecoveryOrder, 'takeTurn'>;
 
 /** A planned or running recovery. It runs outside the controller's workers, because a pull may take very long. */
@@ -52,7 +52,7 @@ export class RecoveryTask implements RecoveryProgress {
   async run(signal: AbortSignal): Promise<void> {
     using slot = this.slot;
     const onAbort = () => this.controller.abort(signal.reason);
-    // All recoveries share the signal, and each removes its listener.
+    // Turn off Node's warning about too many listeners. All recoveries share this signal, and each removes its listener when it ends.
     setMaxListeners(0, signal);
     signal.addEventListener('abort', onAbort, { once: true });
     const order = { ...this.order, takeTurn: (signal: AbortSignal) => slot.takeTurn(signal) };

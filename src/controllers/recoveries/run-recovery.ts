@@ -30,14 +30,14 @@ import type { Baseline } from '../../domain/history/record.ts';
 export interface RecoveryOrder extends Observer, PullOrder {
   readonly engine: RecoveryEngine;
   readonly tracking: { readonly memory: RecoveryMemory; readonly disks: KnownDisks };
-  /** What the plan was based on. */
+  /** The replicas' statuses from which the recovery was planned. */
   readonly observation: Observation;
   readonly baseline: Baseline | undefined;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
   readonly sources: MemberSources;
   /** Why the current objects on the API server no longer allow this recovery; undefined when they do. */
   readonly objection: (signal: AbortSignal) => Promise<string | undefined>;
-  /** Whether no other operator can be leading, by our own clock. */
+  /** Whether this process is still certain to be the only leader, judged by its own clock and the last renewal of its Lease. */
   readonly isLeading: () => boolean;
   readonly takeTurn: Slot['takeTurn'];
   /** Called when the fence forces a new election of a connected compute. */
@@ -55,7 +55,7 @@ export interface RecoveryProgress {
   bytesDone: number | undefined;
 }
 
-/** How long a successful check of the objects on the API server stays valid. */
+/** How long the answer that the SafekeeperTimeline and SafekeeperCluster still allow a recovery may be reused. */
 const CURRENT_MS = 1_000;
 /** If the recipient's last read is older than this when the pull can start, it is read again. */
 const RECIPIENT_AGE_MAX_MS = 20;
@@ -72,10 +72,9 @@ type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison
 type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
 
 /**
- * Carries out one planned recovery: compares the witnesses, raises the fence, waits for the compute's election, reads
- * everything again, pulls and verifies. Only the final read and the pull wait for a turn, because the limits are for
- * pulls. It is safe to repeat: after a crash the next reconcile plans again, and the fence is still valid. Throws only
- * the signal's reason.
+ * Carries out one planned recovery: compares the witnesses, raises the fence, waits for the compute's election, reads everything again,
+ * pulls and verifies. Only the last read and the pull wait in a queue, because the concurrency limits apply to pulls. It is safe to repeat:
+ * after a crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
  */
 export async function recover(
   order: RecoveryOrder,
@@ -146,8 +145,8 @@ async function hasDonorTermChanged(
 }
 
 /**
- * Caches a successful check of the objects for a moment. The check can then be made before the recovery's turn, where
- * it delays no other recovery.
+ * Wraps the check that the objects on the API server still allow the recovery, and caches a positive answer for a moment. A recovery can
+ * then make that check while it waits for its turn, instead of during its turn, when it would delay other recoveries.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
@@ -186,7 +185,7 @@ interface Ready {
   readonly raisedAtMs: number;
 }
 
-/** The final read and the pull, without anything in between. */
+/** Reads the replicas one last time, confirms the plan, and pulls at once. Nothing slow may come between that read and the pull. */
 async function confirmAndPull(
   order: ComparedOrder,
   ready: Ready,
@@ -196,7 +195,7 @@ async function confirmAndPull(
   const { intent, cluster, clock } = order;
   const recipient = cluster.safekeepers.get(intent.recipient);
   if (recipient === undefined) return discarded(`safekeeper ${intent.recipient} left the cluster`);
-  // Checked first, because the API server may be slow, and nothing may come between the reads and the pull.
+  // Ask the API server before reading the replicas. It may be slow, and nothing slow may come between those reads and the pull.
   const why = await order.objection(signal);
   if (why !== undefined) return { ...discarded(why), isByApiServer: true };
   const { all, former } = intent.members;

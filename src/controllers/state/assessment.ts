@@ -24,7 +24,7 @@ export interface Assessment {
   readonly redundancy: Redundancy;
   readonly isUnavailable: boolean;
   readonly commitsWait: boolean;
-  /** Whether the timeline has no replica to spare, or may have none. */
+  /** Whether the timeline forbids stopping a safekeeper, because it has no replica to spare, or is not known to have one. */
   readonly holdsMaintenance: boolean;
 }
 

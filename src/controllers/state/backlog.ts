@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Subtract the reads that began a recovery from the allowance for refreshes. So no timeline is read merely for a
-    // refresh while copies finish quickly.
+    // Timelines that were read in order to begin a recovery count toward `REFRESHES_PER_SECOND`. So while recoveries follow each other
+    // quickly, no timeline is read only to refresh its state.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -33,7 +33,7 @@ export class Brake {
     this.onSwitch = onSwitch;
   }
 
-  /** Why no recovery may start, if so. */
+  /** Why the storm brake is engaged; undefined if recoveries may start. */
   reason(spec: ClusterSpec): string | undefined {
     const { last, table } = this;
     if (last?.spec === spec && last.inventory === table.inventory && table.revision < last.untilRevision)

@@ -163,7 +163,7 @@ export class ClusterRuntime {
     return this.named;
   }
 
-  /** Why the whole cluster is paused, if it is. */
+  /** Why the whole cluster is paused; undefined if it is not. */
   get paused(): string | undefined {
     return this.pause;
   }
@@ -173,7 +173,7 @@ export class ClusterRuntime {
     return this.unexpected;
   }
 
-  /** Why the current credentials may be outdated, if so. */
+  /** Why the credentials could not be read again, so that those in use may be outdated. Undefined if there is no problem. */
   get credentialProblem(): CredentialProblem | undefined {
     return this.outdated;
   }
@@ -202,7 +202,7 @@ export class ClusterRuntime {
     return { ...this.inventory, views: new Map(views) };
   }
 
-  /** Why no recovery may start, if so ("The storm brake" in docs/internals/recovery.md). */
+  /** Why the storm brake is engaged; undefined if recoveries may start ("The storm brake" in docs/internals/recovery.md). */
   get brake(): string | undefined {
     return this.stormBrake.reason(this.spec);
   }
@@ -217,9 +217,9 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether a replica that the safekeeper does not find is sealed. Returns `Managed` if it is, and the operator would
-   * restart the pod to replace the seal; `Unmanaged` for any other seal; and undefined without one. If a pod has too
-   * many seals to name them all, every missing replica counts as sealed.
+   * Whether a replica that the safekeeper does not find is sealed. Returns `Managed` if it is sealed and the operator would restart the pod
+   * to restore it, `Unmanaged` if it is sealed and a person has to act, and undefined if it is not sealed. If a pod has more seals than its
+   * report can name, every missing replica counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const { sealed, lifted } = this.podOf(id) ?? {};
@@ -235,7 +235,10 @@ export class ClusterRuntime {
     return this.spec.protection?.injectRestore === true && this.repairOutlooks.of(id).obstacles.length === 0;
   }
 
-  /** Whether the safekeeper's container has restarted. That does not run init containers, so `restore` was skipped. */
+  /**
+   * Whether the safekeeper has started without `restore` running first. That happens when only its container restarts, because Kubernetes
+   * does not run init containers again then.
+   */
   hasSkippedRestore(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;
   }

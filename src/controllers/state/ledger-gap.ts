@@ -3,14 +3,13 @@ import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 
 /**
- * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date:
- * a release before 0.3.0, or an operator that could not write it. The ledger then still has the timelines that were
- * deleted meanwhile, and safekeepers forget deletions, so those timelines would look lost. The ledger's age cannot show
- * a gap, because an idle cluster never writes the ledger. The cluster's status can, because an operator that keeps the
- * ledger says so there.
+ * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date: a release before
+ * 0.3.0, or an operator that could not write it. The ledger then still has the timelines that were deleted meanwhile, and safekeepers
+ * forget deletions, so those timelines would look lost. An old ledger is no sign of a gap, because the ledger of an idle cluster is never
+ * written. Instead, a gap is recognized by the cluster's status, in which an operator that keeps the ledger sets `records.keepsLedger`.
  *
- * After a gap the ledger's positions are still trusted. But a second source has to confirm that a timeline *exists*.
- * Until then its entry is *unconfirmed*: it stays in the ledger, but is not added to the `TimelineTable`.
+ * After a gap the ledger's positions are still trusted. But a second source has to confirm that a timeline *exists*. Until then its entry
+ * is *unconfirmed*: it stays in the ledger, but is not added to the `TimelineTable`.
  */
 export class LedgerGap {
   /** The ledger's entries whose timelines are not confirmed to exist, by `tenant/timeline`. */

@@ -51,8 +51,8 @@ export class Ledger {
   /** The digest of each page, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * For each shard: how many times the journal was written with an unchanged entry of that shard, summed over its
-   * entries, since the shard's last fold.
+   * For each shard, how many unchanged entries of that shard were written again as part of the journal since the shard itself was last
+   * written. An entry counts once for each write.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -71,8 +71,8 @@ export class Ledger {
   }
 
   /**
-   * Whether this journal shares its ConfigMap with other clusters. Each of their writes then writes this journal again
-   * too, even while this cluster is idle.
+   * Whether this journal shares its ConfigMap with the journals of other clusters. If so, Kubernetes stores this journal again whenever one
+   * of those clusters writes, even while this cluster is idle.
    */
   get isJournalShared(): boolean {
     return this.store.isJournalShared;
@@ -117,10 +117,10 @@ export class Ledger {
   }
 
   /**
-   * Shrinks the journal by folding shards; call it after each write of the journal. Each such write repeats the
-   * journal's unchanged entries. A shard is folded once the repeats of its entries add up to the size of the shard, so
-   * folds at most double what is written. Nothing is lost if this fails. Returns the number of shards that it has
-   * written.
+   * Shrinks the journal by moving entries into their shards. Call it after each write of the journal. Every write of the journal also
+   * writes its unchanged entries again, which is wasted. A shard is written once the waste for its entries has reached the shard's own
+   * size, so writing shards at most doubles the total that is written. Nothing is lost if this fails. Returns the number of shards that it
+   * has written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));

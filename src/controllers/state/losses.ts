@@ -12,8 +12,8 @@ export interface Loss {
   readonly sinceMs: number;
   readonly since: string;
   /**
-   * The safekeeper's process that reports the loss. While that process runs, the replica cannot have been restored and
-   * lost again unnoticed.
+   * The start time of the safekeeper's process that reports the loss. As long as that same process runs, the operator knows that this is
+   * still the same loss: the replica cannot have been restored and lost again unnoticed.
    */
   readonly process: ProcessStart | undefined;
   /** Monotonic time in ms since when `process` has reported the loss. */

@@ -28,7 +28,7 @@ export interface Facts {
   readonly branches?: BranchFacts | undefined;
 }
 
-/** The SafekeeperTimeline that shows a timeline. */
+/** The SafekeeperTimeline object whose status reports on this timeline. */
 interface ShowingObject {
   readonly uid: string | undefined;
   readonly name: string;
@@ -96,7 +96,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Monotonic time in ms at which `branches.cutLsn` was set. Negative infinity if an earlier operator process set it.
+   * Monotonic time in ms at which `branches.cutLsn`, the LSN after which WAL was given up, was set. Negative infinity if an earlier
+   * operator process set it.
    */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
@@ -119,7 +120,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.lastReadAtMs;
   }
 
-  /** The last read that showed the timeline idle. Undefined once a replica has shown a later commit. */
+  /** When the timeline was last seen idle, and where its WAL ended then. Undefined once a replica has shown a later commit. */
   get lastRest(): Rest | undefined {
     const [atMs, endLsn] = [this.restedAtMs, this.positions.baseline?.endLsn];
     return atMs === undefined || endLsn === undefined ? undefined : { atMs, endLsn };
@@ -168,8 +169,9 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Merges the ledger's entry into the facts that came from a status. For the members the status wins, because it shows
-   * their changes sooner. The WAL positions of both are merged, because those in a status may be an hour old.
+   * Merges the ledger's entry into the facts that came from a status. The members are taken from the status if it has them, because a
+   * status is written sooner after a change than the ledger. The WAL positions of both sources are merged, because those in a status may be
+   * an hour old.
    */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
@@ -196,7 +198,10 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     });
   }
 
-  /** Starts over with the baseline that a rescue has chosen. What was remembered about each replica is dropped. */
+  /**
+   * Replaces the timeline's baseline by the one that a rescue has chosen. The remembered positions of the replicas, and which of them were
+   * hollow, are dropped.
+   */
   beginAnew(baseline: Baseline): void {
     this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });
   }
@@ -219,16 +224,15 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline while it had a
-   * problem. If a safekeeper has reported the timeline as deleted, that report is forgotten only if a majority still
-   * has the timeline. The members are kept.
+   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a majority still has the
+   * timeline, the operator forgets that a safekeeper has reported it as deleted. The list of members is kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // Stop treating replicas as hollow only if the quorum is lost. If a majority is intact, a hollow replica is
-    // repaired instead.
+    // If the quorum is lost, also stop treating replicas as hollow. If a majority is intact, they stay marked as hollow, so that they are
+    // repaired.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

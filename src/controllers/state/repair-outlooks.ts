@@ -7,8 +7,8 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 const UNREAD: Blocker = { reason: 'SiteUnread', message: 'the operator has not read the pods', isPassing: true };
 
 /**
- * What the protection controller will do about each safekeeper's bad replicas (its *outlook*). Timelines use it to ask
- * for a person only when one is needed.
+ * What the protection controller will do about each safekeeper's bad replicas (its *outlook*). A timeline's reconcile reads this, so that
+ * its status asks a person to act only if the operator will not repair the replica by itself.
  */
 export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
@@ -19,7 +19,10 @@ export class RepairOutlooks {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }
 
-  /** False for a pod that the operator never restarts, such as one whose data would be deleted with it. */
+  /**
+   * Whether the operator may ever restart the safekeeper's pod by itself. It may not if, for example, the pod's data would be deleted with
+   * the pod.
+   */
   isManaged(id: SafekeeperId): boolean {
     return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');
   }

@@ -12,8 +12,8 @@ export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, s
 }
 
 /**
- * Maps each safekeeper that is replaced or drained to the one that takes its place, in timelines with a membership
- * configuration. If the target of a drain is itself replaced, the target's successor takes the place.
+ * For each safekeeper in `spec.replace` or `spec.drain`, the safekeeper to which its timelines migrate. This applies to timelines with a
+ * membership configuration. If the target of a drain is itself replaced, the timelines go to the target's successor.
  */
 export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
   if (drain.size === 0) return replace;

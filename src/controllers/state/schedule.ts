@@ -22,8 +22,8 @@ export interface ScheduleOptions {
   /** How many recoveries could begin now. */
   readonly freeSlots: () => number;
   /**
-   * Finds the timelines that may have a problem, and should be read before their turn. That costs a fraction of reading
-   * them all. Never rejects.
+   * Finds the timelines that may have a problem, so that they are read ahead of their periodic check. It uses one summary from each
+   * safekeeper, which is much cheaper than reading every timeline. Never rejects.
    */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
   /** Requests a reconcile of the timeline, given as `tenant/timeline`. */
@@ -36,8 +36,8 @@ export interface ScheduleOptions {
 /** The schedule's handle for one running reconcile. Dispose it when the reconcile has ended. */
 export interface Check extends Disposable {
   /**
-   * The number of the round, if this reconcile should also check the timeline's WAL files. It selects which segments of
-   * a long timeline are read.
+   * Set if this reconcile should also check the timeline's WAL files. The value counts the passes over all timelines, and each pass reads
+   * other segments of a long timeline.
    */
   readonly fileRound: number | undefined;
 }
@@ -48,14 +48,14 @@ export interface Check extends Disposable {
  */
 const CHECKS_MAX = 64;
 /**
- * The most checks that run at once during a mass recovery. They follow each other without a pause, so that they make
- * progress while slow copies are running.
+ * The most periodic checks that run at once while a mass loss is being healed. The next check starts as soon as one ends, so the checks
+ * still make progress while slow copies are running.
  */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * A *round* reads every timeline once. Its duration is this many ms times the number of timelines: an hour with 10,000
- * timelines, which is the default of `verifyInterval`.
+ * A *round* reads every timeline once, and takes this many ms for each timeline. With 10,000 timelines that makes an hour, which is the
+ * default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /** How often {@link screen} runs in a round: every five minutes in a round of an hour. */
@@ -68,8 +68,8 @@ export const FILE_INTERVALS = 6;
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The first round of file checks gets a random number below this limit. The number selects the segments that are read,
- * so the limit is above the number of rounds that the longest timeline needs.
+ * The count of file-check rounds starts at a random number below this limit. A round's number selects the segments that it reads, so the
+ * limit must exceed the number of rounds that it takes to read all segments of the longest timeline.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -104,7 +104,9 @@ export class CheckSchedule {
     this.files = new Round(options.table, options.random() * FIRST_ROUND_MAX);
   }
 
-  /** Time in ms in which each timeline is read once. Small clusters need not wait for the whole `verifyInterval`. */
+  /**
+   * The time in ms within which each timeline is read once. It is at most `verifyInterval`, and shorter in a cluster with few timelines.
+   */
   get intervalMs(): number {
     const { table, verifyIntervalMs } = this.options;
     return Math.min(verifyIntervalMs(), Math.max(INTERVAL_MS_MIN, table.size * INTERVAL_MS_EACH));
@@ -297,7 +299,10 @@ export async function screen(
   return due;
 }
 
-/** Screen a replica only if it is intact, and its timeline is healthy. Other timelines are about to be read anyway. */
+/**
+ * Whether to compare this replica with its safekeeper's summary. That is done only for an intact replica of a healthy timeline, because
+ * other timelines are read soon anyway.
+ */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);
 }

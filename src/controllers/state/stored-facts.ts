@@ -17,8 +17,8 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
 import type { Facts } from './record.ts';
 
-// Reads and writes the facts in a SafekeeperTimeline's status: members, baseline, positions and losses. A restarted operator begins
-// with them.
+// Reads and writes what the operator stores in a SafekeeperTimeline's status: members, baseline, positions and losses. After a restart, the
+// operator reads these facts back.
 
 /** The facts in the object's status; undefined if it has none. */
 export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undefined {
@@ -72,7 +72,7 @@ export function factEntries(
   };
 }
 
-/** The facts of one replica. */
+/** One replica's entry in the status, with the facts that are stored about it. */
 export function replicaEntry({ id, state }: Replica, { memberFacts, positions, losses }: Facts): ReplicaEntry {
   const at = positions.replicas.get(id) ?? {};
   const loss = losses.get(id);
@@ -111,7 +111,7 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
 }
 
 /**
- * The positions in a timeline's status are written again when they are this old, or later in a large cluster. The
- * ledger has the current ones.
+ * When the WAL positions in a timeline's status are this old, the status is written again to update them. In a large cluster that happens
+ * later. The ledger always has more recent positions.
  */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;

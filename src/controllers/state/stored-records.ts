@@ -27,14 +27,17 @@ import { parseBaseline } from './stored-facts.ts';
 
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
-/** Of the healthy timelines whose members a restarted operator could derive by itself, at most this many are stored. */
+/**
+ * Some healthy timelines need not be stored, because a restarted operator can work out their members by itself. At most this many of those
+ * are stored anyway.
+ */
 const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
- * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. That
- * status is written at once, and the ledger has what does not fit. To save space, most timelines are stored only under
- * a hash of their name, here called a *fingerprint* (it is no digest of WAL). When the `TimelineTable` learns a
- * timeline's name, it *claims* the entry with that hash.
+ * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. Unlike the ledger, that
+ * status is written without delay, but it has room for only some of the facts. To save space, most timelines are stored only under a hash
+ * of their name, which this file calls a *fingerprint* (it is not a digest of WAL). When the `TimelineTable` learns a timeline's name, it
+ * *claims* the entry with that hash.
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */

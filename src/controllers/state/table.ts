@@ -47,7 +47,7 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
-  /** Safekeepers that have lost a replica since the cluster last had all its replicas. */
+  /** Safekeepers that have lost a replica since the last time when no replica was missing in the cluster. */
   private readonly losers = new Set<SafekeeperId>();
   private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
   /** Timelines that have changed since the ledger last collected the changes. */
@@ -125,14 +125,14 @@ export class TimelineTable {
     return this.lastCounts;
   }
 
-  /** Timelines that disappeared everywhere while no operator ran, and whose names were not stored. */
+  /** The number of timelines that disappeared from all safekeepers while no operator ran, and whose names were not stored. */
   get unnamedCount(): number {
     return this.emptied.count;
   }
 
   /**
-   * A lower bound on the number of timelines that the table lacks, while no safekeeper has sent this operator process a
-   * list yet.
+   * At least how many timelines are missing from the table because no safekeeper has sent its list to this operator process yet. Zero after
+   * the first list.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -210,8 +210,9 @@ export class TimelineTable {
   }
 
   /**
-   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, because one of them may be lost. They are
-   * not added if `isSurplus` finds, from the previous operator's count of timelines, that they include deleted ones.
+   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, so that the loss of any of them is reported. They are not
+   * added if `isSurplus` returns true. It does so if the previous operator's count of timelines shows that some of them must have been
+   * deleted.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -280,8 +281,8 @@ export class TimelineTable {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline whose branches may be lost. If a compute creates the timeline again and writes past
-    // their branch points, only these facts show that the branches lost their WAL.
+    // Do not forget a timeline while some of its branches may have lost their WAL. If a compute creates the timeline again and writes past
+    // the branch points, only the timeline's stored facts still show that loss.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
@@ -309,8 +310,8 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // Compare the number of known timelines with the number that the previous operator process counted. Do that before
-    // the timelines of this scan are added, or new timelines could make up for lost ones.
+    // If the ledger has no more timelines than the previous operator process counted, all of them exist. Check that before this scan adds
+    // its timelines to the table, because timelines that were created since would distort the count.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
@@ -344,8 +345,8 @@ export class TimelineTable {
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
     const stillContradicted: TimelineRecord[] = [];
-    // Only a list that is shorter than the table can lack a timeline, because every listed timeline is in the table by
-    // now.
+    // Look for missing timelines only in lists that are shorter than the table. Every listed timeline is in the table by now, so a list of
+    // the same size lacks none.
     const incomplete = reachable.filter(({ timelines }) => timelines?.size !== this.records.size);
     for (const record of this.records.values()) {
       const isUnlisted = (id: SafekeeperId) =>
@@ -415,7 +416,7 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // A replica that is about to be replaced does not count, even if it is intact. A rescue replaces an intact
+      // The safekeeper is not verified if its replica is about to be replaced, even if that replica is intact. A rescue replaces an intact
       // replica if remote storage has more WAL.
       if (verdict.repair === id) return false;
     }
@@ -430,7 +431,7 @@ export class TimelineTable {
     return this.allMemberFacts().some(mayName);
   }
 
-  /** Safekeepers that hold timelines without a configuration. */
+  /** Safekeepers that hold timelines without a membership configuration. */
   private holders(): SafekeeperId[] {
     const held = this.allMemberFacts().flatMap(({ isConfigured, holders, deletedOn }) =>
       isConfigured || deletedOn.length > 0 ? [] : holders,
@@ -446,8 +447,8 @@ export class TimelineTable {
 }
 
 /**
- * Adds the deletions and bad replicas that the cluster's status has stored to the facts from a SafekeeperTimeline's
- * status. The timeline's own status lacks them if the API server has refused its later writes.
+ * Completes the facts from a SafekeeperTimeline's status with the deletions and bad replicas that are stored in the cluster's status. The
+ * cluster's status knows more if the API server has refused the latest writes to the SafekeeperTimeline.
  */
 function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;

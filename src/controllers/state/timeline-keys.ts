@@ -4,7 +4,8 @@ import { objectKey, type ObjectKey } from '../../kube/object.ts';
 import type { Store } from '../../kube/watching/store.ts';
 import { parseTimelineKey } from '../../recovery/access/timeline-names.ts';
 
-// Timelines are queued as `namespace/cluster/tenant/timeline`, whether they have no object, one or several.
+// Indexes of the cached SafekeeperTimelines. A timeline's key is `namespace/cluster/tenant/timeline`, not the name of an object, because a
+// timeline may have no object, or several.
 
 export const TIMELINE_INDEXES = {
   timeline: (object: SafekeeperTimeline) => [timelineKeyOf(object)],

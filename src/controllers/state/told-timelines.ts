@@ -8,10 +8,10 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines that the roster (the pod annotation that instructs `restore`) names. The ledger has all timelines, so
- * in a large cluster the roster names only the urgent ones: first those that a person has decided on, then those that
- * lack a replica, then deleted ones. The positions in `kept` are reused as long as the WAL has only grown. Otherwise
- * every commit would rewrite the status and all pods.
+ * The timelines that the roster (the pod annotation that instructs `restore`) names. The ledger has all timelines, so in a large cluster
+ * the roster names only the urgent ones: first those that a person has decided on, then those that lack a replica, then deleted ones. A
+ * position in `kept` is reused for up to an hour if the timeline's WAL has only grown since. Otherwise every commit would cause a write to
+ * the cluster's status and to all pods.
  */
 export function toldTimelines(
   table: TimelineTable,

@@ -17,15 +17,15 @@ import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import type { TimelineRecord } from './record.ts';
 
-/** Failed attempts, and the last one as the status shows it. */
+/** The failed attempts to restore a replica. `entry` is the last attempt, in the form that the status shows. */
 export interface FailedRecovery extends FailedAttempts {
   readonly entry: RecoveryEntry;
 }
 
 interface KnownPlacement {
   /**
-   * What the replicas showed when the storage controller was asked. The controller's response is reused as long as they
-   * show the same.
+   * The generation and the members that the replicas reported when the storage controller was asked. The controller's response is reused as
+   * long as the replicas report the same.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -34,8 +34,9 @@ interface KnownPlacement {
 }
 
 /**
- * The work in progress on one timeline, such as a running recovery or a backoff. Losing this state costs time, but
- * never safety, because all that safety needs is in the `TimelineRecord`. Other code gets it read-only.
+ * The work in progress on one timeline, such as a running recovery or a backoff. If this state is lost, healing takes longer, but stays
+ * safe: everything that safety depends on is in the `TimelineRecord`. Other code gets a read-only view, and changes it only through its
+ * methods.
  */
 export class Tracking {
   memory = EMPTY_MEMORY;
@@ -50,7 +51,9 @@ export class Tracking {
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
-  /** The last fence. Further attempts reuse it, so that no compute is interrupted again. */
+  /**
+   * The last fence that was raised for this timeline. Further attempts to copy reuse it, so that they do not interrupt the compute again.
+   */
   fence: Fence | undefined;
   /**
    * The term of the last fence, for the status. It is kept after `fence` is cleared, because a quick recovery may end
@@ -59,7 +62,10 @@ export class Tracking {
   fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
   ended: readonly HistoryEntry[] = [];
-  /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
+  /**
+   * Set if the API server has refused to store the timeline's status: that status, and the monotonic time in ms at which the write is tried
+   * again.
+   */
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
   /**
    * The storage controller's last answer about the timeline's members. A rescue needs it to give its new replicas a
@@ -81,8 +87,8 @@ export class Tracking {
   }
 
   /**
-   * Adds one read of the replicas. For each read, `knownSinceMs` may say since when the safekeeper has given that
-   * response, if another source knows that more exactly.
+   * Remembers the replicas' latest responses, and since when each safekeeper has given the same response. `knownSinceMs` can supply a more
+   * exact time for that, for example from the scans.
    */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
@@ -200,8 +206,8 @@ export class Trackings {
   }
 
   /**
-   * Whether more than half of the `COUNT_MAX` trackings are in use. The rest are then reserved for timelines that need
-   * attention.
+   * Whether more than half of the `COUNT_MAX` trackings are in use. The other half is then kept for timelines that need attention, and no
+   * longer used just to keep a status up to date.
    */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;
@@ -259,7 +265,7 @@ function failedBefore(status: SafekeeperTimelineStatus, clock: Clock): FailedRec
   };
 }
 
-/** The fence in the form of the status. */
+/** Converts a fence to the form in which the status stores it. */
 export function fenceEntry({ term, decidedAtMs, lost }: Fence): FenceEntry {
   return {
     term: String(term),

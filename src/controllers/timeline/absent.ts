@@ -10,8 +10,8 @@ import type { ReconcileContext } from './steps.ts';
 // Collects the input for the rules in domain/members/absence.ts.
 
 /**
- * If the plan is blocked although nothing was lost, because the timeline is new, deleted or mistyped, returns the
- * outcome to report instead. Otherwise undefined.
+ * A timeline can look lost although nothing was lost: it may be new or deleted, or its SafekeeperTimeline may have a mistyped id. In such a
+ * case this returns the outcome to report instead of the blocked plan. Otherwise it returns undefined.
  */
 export function outcomeIfAbsent(
   context: ReconcileContext,

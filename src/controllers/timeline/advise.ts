@@ -13,13 +13,14 @@ import { liftAndAnnotate } from '../access/discovery/lift-seals.ts';
 import { findLastResort } from './rescue/last-resort.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
-// Collects what the table in domain/next-steps has to know of a timeline, and writes its answer into the message.
+// Finds the next step for a person about one timeline. It collects the facts for the decision table in domain/next-steps, and appends the
+// table's answer to the timeline's message.
 
 /** An outcome whose message ends with the next step, if there is one. */
 export interface Told {
   readonly outcome: Outcome;
   readonly advice?: Advice | undefined;
-  /** Not in the message, which has no room for a second command. */
+  /** Another way out, for the case that `advice` cannot be followed. It is not in the message, which has no room for a second command. */
   readonly alternative?: Alternative | undefined;
 }
 
@@ -88,8 +89,8 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * How long a blocked restart waits before people are told to work in the running pod instead. In this time another pod
- * can restart and show its replicas, which might unblock this one.
+ * How long a pod's restart must have been blocked before the status advises a repair by hand inside the running pod. The delay gives
+ * another pod time to restart and show its replicas, which may unblock this restart.
  */
 const PATIENCE_MS = 3 * 60_000;
 
@@ -104,7 +105,10 @@ function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[]
   return isConfigured && gone.length > 0 && 2 * gone.length >= members.length ? gone : undefined;
 }
 
-/** The patch that changes a recovery setting: in the timeline if that overrides it, otherwise in the cluster. */
+/**
+ * The command that changes a recovery setting. It patches the SafekeeperTimeline if that overrides the setting, and otherwise the
+ * SafekeeperCluster.
+ */
 export function setRecovery(context: ReconcileContext, field: 'mode' | 'fencing', value: string): Action {
   return table.setRecovery(ownerOf(context, field, value), field, value);
 }

@@ -16,8 +16,8 @@ import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * Builds a reconcile's context from the `TimelineRecord` and the timeline's objects, which are sorted by precedence.
- * Undefined if the timeline is gone.
+ * Builds the context of one reconcile from the `TimelineRecord` and the timeline's SafekeeperTimelines. Only the first of `objects` is used
+ * for settings, so the caller must sort them with `byPrecedence`. Undefined if the timeline is gone.
  */
 export function contextOf(
   key: ObjectKey,

@@ -15,9 +15,9 @@ type Handled = Pick<
 >;
 
 /**
- * A person's decisions that have not been handled yet. Decisions are annotations, and the operator does not remove
- * them, because a GitOps tool would put them back. Instead it ignores a value that it has carried out or refused once.
- * Otherwise that value would approve a later loss that looks the same.
+ * A person's decisions that have not been handled yet. Decisions are annotations, and the operator does not remove them, because a GitOps
+ * tool would put them back. Instead it remembers each value that it has carried out or refused, and ignores that value from then on.
+ * Otherwise an old annotation would approve the recovery of a later loss that looks the same.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
@@ -63,12 +63,12 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still asks for a decision, an annotation that is present does not match the proposal. It then counts as
-  // refused.
+  // If the plan still asks for a decision, any annotation that is present has not matched the proposal. Such an annotation counts as
+  // refused, and so as handled.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // Treat `force-donor` as handled once a quorum is back. If the replica was sealed, `restore` makes the forced copy,
-  // and the status has no entry for it.
+  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. That is the only sign of success if the
+  // replica was sealed: `restore` then makes the forced copy, and the status shows no recovery.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);
@@ -77,7 +77,7 @@ export function handledDecisions(
   return {
     lastHandledApprove: handled(annotations.approve, before.lastHandledApprove),
     lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor, hasQuorum),
-    // This value is kept after the annotation is removed, because the id of the next rescue plan depends on it.
+    // Keep `lastHandledRescue` even after the annotation is removed, because the id of the next rescue plan is derived from it.
     lastHandledRescue:
       rescuing?.handled ??
       (plan?.kind === 'Settled' ? annotationOf(object, annotations.rescue) : undefined) ??

@@ -30,7 +30,7 @@ export async function checkDisks(
   let respondedCount = 0;
   const check = async ({ id, answer }: Reading) => {
     const disk = cluster.safekeepers.get(id)?.disk;
-    // Forget the damage when the replica is gone, because a later replica is a new one.
+    // If the replica is gone, forget that it was damaged. Any replica that appears there later is a new copy.
     if (answer.kind === 'NotFound' || answer.kind === 'Deleted') disks.forget(id);
     if (answer.kind !== 'Status' || disk === undefined) return;
     if (fileRound !== undefined && !disks.valid().has(id)) {
@@ -54,9 +54,9 @@ export async function checkDisks(
 }
 
 /**
- * Stops treating a member with wrong bytes as damaged, in two cases. First, another member is in a worse state: this
- * one is then needed as a witness, and the copy compares the witnesses' bytes anyway. Second, the suspect segment is in
- * remote storage, and a person has set the annotation `reconcile-at`.
+ * Stops treating a replica with wrong bytes as damaged, in two cases. The first is that another member's replica is lost, hollow or lacks
+ * files. The replica with wrong bytes is then needed as a witness, and the recovery compares the witnesses' bytes anyway. The second is
+ * that the suspect segment was uploaded to remote storage, and a person has set the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;

@@ -30,7 +30,7 @@ export function lastReads(
   // Do not reuse the reads if WAL has grown: the peers were read before the copy and the recipient after it, so the
   // peers would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
-  // Do not reuse reads from before the last verdict, or the positions would seem to have gone back.
+  // Do not reuse reads that are older than those of the last reconcile, or the replicas would seem to have lost WAL.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
 }
@@ -84,8 +84,8 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // An overtaken or cancelled recovery does not count as a failure. The timeline keeps what it knows about the disks,
-    // and queues again.
+    // A recovery that was cancelled, or did not get its turn in time (`Overtaken`), does not count as a failure. The timeline keeps the
+    // results of its disk checks, and queues again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

@@ -46,8 +46,8 @@ export interface ExecutorOptions {
 }
 
 /**
- * The third step of a reconcile: it carries out the plan. No other code changes a timeline, or checks whether that is
- * allowed.
+ * The third step of a reconcile: it carries out the plan. All changes to a timeline go through this class, and only it checks whether a
+ * pause, the mode, the storm brake or a lost leadership forbids them.
  */
 export class Executor {
   private readonly options: ExecutorOptions;
@@ -71,7 +71,10 @@ export class Executor {
     await Promise.all(this.running);
   }
 
-  /** Cancels a running recovery that a person no longer allows, without waiting for any read. */
+  /**
+   * Cancels a running recovery if a person has paused or disabled recoveries. It is called before the replicas are read, so that slow reads
+   * do not delay the cancellation.
+   */
   supervise(context: ReconcileContext): void {
     const { task } = context.tracking;
     const veto = task === undefined ? undefined : this.veto('Pull', context);
@@ -142,7 +145,9 @@ export class Executor {
     });
   }
 
-  /** Runs the actions in order, and stops at a recovery or at a migration that gets its turn. */
+  /**
+   * Carries out the planned actions in order. It skips the remaining actions once it reaches a recovery, or a migration that may start now.
+   */
   private async run(
     observed: Observed,
     { input, planned, actions }: Decision,
@@ -179,8 +184,8 @@ export class Executor {
   }
 
   /**
-   * Checks the disks that the plan needs, and prepares the recovery. The checks are costly, so an automatic recovery
-   * first takes one of the slots that limit concurrent recoveries. A proposal needs no slot.
+   * Checks the disks that the plan needs, and prepares the recovery. The checks are costly, so in the mode `Automatic` the timeline first
+   * takes one of the slots that limit concurrent recoveries. In other modes the checks run without a slot.
    */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);
@@ -261,9 +266,9 @@ export class Executor {
 }
 
 /**
- * Whether a recovery may start before the status shows it. In a mass loss, writing the status costs more than most
- * copies. The write is needed only if a restarted operator would miss something: a fence that has interrupted a
- * compute, a backoff, or a person's decision that was used.
+ * Whether a recovery may start before the status shows it. In a mass loss, writing the status costs more than most copies. Writing the
+ * status first is necessary only if a restarted operator would otherwise not know of something: a fence that has interrupted a compute, a
+ * backoff, or a person's decision that was used.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,
@@ -303,7 +308,8 @@ function engineOf(context: ReconcileContext): RecoveryEngine {
     readOwnership: async (id, signal) => {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
-      // Remember the deletion, because the storage controller can no longer report it once the tenant is detached.
+      // Remember that the storage controller has reported the timeline as deleted. It cannot answer that question any more once the tenant
+      // is detached.
       if (answer === 'Deleted') record.learnDeletion([id], 'Controller');
       return answer;
     },

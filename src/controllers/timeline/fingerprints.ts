@@ -22,7 +22,10 @@ import type { ReconcileContext } from './steps.ts';
 // Has the safekeepers hash parts of their WAL, to tell histories apart ("The fingerprint" in
 // docs/internals/histories.md).
 
-/** Adds fingerprints to the statuses. A replica that fails to hash WAL on its own disk counts as one that has not responded. */
+/**
+ * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. If a safekeeper fails to hash WAL that is on its own
+ * disk, it is treated as if it had not responded at all.
+ */
 export async function withFingerprints(
   context: ReconcileContext,
   observation: Observation,
@@ -72,8 +75,8 @@ async function readFingerprints(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const client = cluster.safekeepers.get(id)?.client;
-  // Skip a window that the safekeeper has removed from its disk, if remote storage may still have segments of a
-  // replaced history. The safekeeper would hash those instead.
+  // Skip a range of WAL that the safekeeper no longer has on its disk, if remote storage may still have segments of a history that was
+  // replaced. The safekeeper would read the range from remote storage, and hash the wrong history.
   const readable = windows.filter(
     (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
   );
@@ -109,7 +112,7 @@ async function findDamaged(
   all: readonly Holder[],
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
-  // Skip a hollow replica: it is distrusted already, and the check reads up to two segments.
+  // Skip a hollow replica. The operator does not trust it anyway, and the check is costly, because it reads up to two segments.
   if (known.recorded.get(holder.id)?.isHollow === true) return [];
   const damaged: Fingerprint[] = [];
   for (const own of disputedWindows(known.baseline, holder, all)) {
@@ -120,8 +123,8 @@ async function findDamaged(
 }
 
 /**
- * Verifies the checksums of the WAL records in the window. It begins at the start of a segment, because records can be
- * followed only from there.
+ * Verifies the checksums of the WAL records in a fingerprint's range. Reading begins at the start of the segment, because only from there
+ * can the beginnings of the records be found.
  */
 async function checkWindow(
   { cluster, timeline, clock }: ReconcileContext,
@@ -130,7 +133,7 @@ async function checkWindow(
   signal: AbortSignal,
 ): Promise<RecordVerdict> {
   const client = cluster.safekeepers.get(id)?.client;
-  // The window cannot be checked past the commit position, because the WAL port sends only committed WAL.
+  // A range that ends after the replica's commit position cannot be checked, because the safekeeper's WAL port sends only committed WAL.
   if (client === undefined || status.commitLsn < window.lsn) return 'Unknown';
   const size = status.walSegmentSize;
   let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);

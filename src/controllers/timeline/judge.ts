@@ -91,13 +91,14 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
 }
 
 /**
- * Notes when the timeline was last seen idle: a quorum had no compute, or a compute that had written nothing for a
- * while. Any later commit clears the note.
+ * Notes when the timeline was last seen idle. It is idle if a quorum of its replicas has no compute connected, or if the compute has
+ * written nothing for a while. Any later commit clears the note.
  */
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
-  // WAL after the last known commit may be committed too, because a crash makes a safekeeper forget its last commits.
+  // If a replica has WAL after the last known commit, do not call the timeline idle. That WAL may be committed too, because a safekeeper
+  // forgets its latest commit position in a crash.
   if (witnesses.some(({ status }) => status.flushLsn > (baseline?.endLsn ?? status.flushLsn)))
     return record.noteRest(undefined);
   if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
@@ -138,8 +139,8 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. If `spec.members`
- * lacks one of them, it is in doubt until that safekeeper says that it no longer has the timeline.
+ * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. If `spec.members` omits one of these
+ * safekeepers, the operator doubts `spec.members` until that safekeeper reports that it does not have the timeline.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -163,7 +164,8 @@ function verdictOf(
   const witnesses = witnessesOf(replicas);
   const possible = new Set([...record.memberFacts.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
-  // If a compute still commits, do not count the timeline as deleted: a single safekeeper has deleted it by mistake.
+  // If a compute is still connected to a majority, do not count the timeline as deleted. One safekeeper has then deleted its replica by
+  // mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
   // A deletion is in doubt if nobody has reported it, and the storage controller still lists the timeline for other
   // members.
@@ -207,9 +209,9 @@ function verdictOf(
 }
 
 /**
- * Whether the timeline's pause and `recovery.mode` let the operator restart a pod for it. A repair raises a fence
- * without asking for approval, so it is allowed only where a fence is. A restart for a rescue is allowed wherever the
- * rescue is. The storm brake and leadership are checked later, at the restart.
+ * Whether the timeline's pause and `recovery.mode` let the operator restart a pod for this timeline. In a repair, `restore` raises a fence
+ * without asking for approval, so a repair is allowed only if the operator could raise a fence itself. A restart for a rescue is allowed
+ * whenever the rescue is. The storm brake and leadership are checked later, at the restart.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
@@ -225,8 +227,8 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Report `MembersUnknown` only when every safekeeper was seen. One that waits in `restore` counts as seen, because
-    // it may be waiting for a person to name these very members.
+    // Report `MembersUnknown` only when every safekeeper has responded. A safekeeper whose pod waits in `restore` counts as having
+    // responded, because `restore` may be waiting for a person to name this timeline's members.
     const isAllSeen =
       cluster.memberIds !== undefined &&
       cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));

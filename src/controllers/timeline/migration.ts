@@ -16,9 +16,9 @@ import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
- * How long a safekeeper must have been back before a timeline is migrated to it. When a replaced safekeeper returns,
- * the storage controller deletes the replicas that were left on it, which takes up to 14 s. A timeline that moved back
- * to the safekeeper in that time would be deleted too, with its WAL in remote storage.
+ * How long a safekeeper must have been reachable again before a timeline is migrated to it. When a replaced safekeeper returns, the storage
+ * controller deletes the replicas that were left on it, which takes up to 14 s. If a timeline were migrated back to the safekeeper in that
+ * time, its new replica would be deleted too, and with it the timeline's WAL in remote storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -68,9 +68,9 @@ export function startMigration(
 }
 
 /**
- * Deletes replicas that are left over from a migration. Otherwise an interrupted storage controller would delete them
- * later, in a way that also removes the timeline's WAL from remote storage. The controller removes no WAL if the
- * replica is already gone. Throws only if the signal is aborted.
+ * Deletes replicas that a migration has left on former members. If the storage controller was interrupted during the migration, it would
+ * delete them later itself, in a way that also removes the timeline's WAL from remote storage. That does not happen if the replica is
+ * already gone. Throws only if the signal is aborted.
  */
 export async function exclude(
   { cluster, timeline }: ReconcileContext,
@@ -93,7 +93,10 @@ export async function exclude(
   }
 }
 
-/** Whether the safekeeper responds. A busy one may take seconds, while one that is down refuses connections at once. */
+/**
+ * Whether the safekeeper responds. It waits for the response, because a busy safekeeper may take seconds. One that is down usually refuses
+ * the connection at once.
+ */
 async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
   signal: AbortSignal,
@@ -109,9 +112,9 @@ async function isReachable(
 }
 
 /**
- * Why the new safekeeper cannot take the timeline now. A change that began anyway would get stuck in the joint
- * configuration, where every commit also depends on that safekeeper. And a copy that filled its disk would stop its
- * healthy timelines.
+ * Why the new member cannot take the timeline now. If the migration began anyway, it would get stuck halfway, in the joint configuration,
+ * where commits need a majority of the new members too. And if the copy filled the new member's disk, that safekeeper's other timelines
+ * would stop.
  */
 async function migrationBlocker(
   { cluster, observation, clock }: Observed,

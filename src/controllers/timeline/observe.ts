@@ -74,9 +74,9 @@ async function read(
 }
 
 /**
- * While a rescue is planned, reads the surviving replica again if a peer, which was read later, shows more commits.
- * Otherwise, while a compute writes, a commit between the two reads would count as lost in one plan and not in the
- * next. That would change the plan's id, and so invalidate a person's decision.
+ * While a rescue is planned, reads the surviving replica a second time if another replica shows commits that the survivor seems to lack.
+ * While a compute writes, that can happen merely because the other replica was read a moment later. Without the second read, those commits
+ * would count as lost in one plan and not in the next. That would change the plan's id, and so invalidate a person's decision.
  */
 async function withSurvivorLast(
   context: ReconcileContext,
@@ -121,8 +121,8 @@ function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: Pageserver
 }
 
 /**
- * Whether the loss that the rescue was planned for still holds: the pageserver cannot read further WAL from the
- * replicas. That stays true for a timeline that was retired because of a gap in its WAL.
+ * Whether the gap that the rescue was planned for still exists: the pageserver cannot read further WAL from the replicas. For a timeline
+ * that was retired because of such a gap, it stays true.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -145,9 +145,9 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Marks the replicas as ending before the pageserver's current position (`shortfall`), even if the pageserver has
- * advanced. Normally such progress shows that a compute has filled a replica again. But during a rescue, the rescue
- * itself makes the pageserver advance.
+ * Adds `shortfall`, which says that the replicas cannot continue the pageserver's WAL, and sets it to the pageserver's current position.
+ * Normally `shortfall` ends when the pageserver advances, because that shows that a compute has filled a replica again. But in these phases
+ * it is the rescue itself that makes the pageserver advance.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };

@@ -13,10 +13,7 @@ import type { Acted, ReconcileContext } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
 
-/**
- * The outcome of a reconcile, as it is reported to people. `waitedMs` is how long reconciles have ended in the same
- * way.
- */
+/** The outcome of a reconcile, as it is reported to people. `waitedMs` is how long the timeline has been waiting for the same reason. */
 export function outcomeOf(context: ReconcileContext, acted: Acted, waitedMs: number): Outcome {
   const {
     tracking: { task },

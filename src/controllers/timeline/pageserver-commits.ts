@@ -18,7 +18,10 @@ import type { ReconcileContext } from './steps.ts';
 
 type Asking = Pick<ReconcileContext, 'cluster' | 'timeline'>;
 
-/** The most bytes from the end of one WAL record to the end of the next record's `xl_prev`, including a page header. */
+/**
+ * The most bytes that can lie between the end of one WAL record and the end of the field `xl_prev` in the next record's header. A page
+ * header may be among them.
+ */
 const RECORD_START_BYTES_MAX = 56n;
 
 /**
@@ -31,8 +34,8 @@ const TIMEOUT_MS = 20_000;
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
 /**
- * While it is in doubt whether replicas and pageserver have the same history, adds to each replica's status whether the
- * pageserver has that replica's commits.
+ * Adds to each replica's status whether the pageserver has that replica's commits. This is done only while it is in doubt whether the
+ * replicas and the pageserver have the same history.
  */
 export async function withPageserverCommits(
   context: ReconcileContext,
@@ -68,8 +71,8 @@ export async function withPageserverCommits(
 }
 
 /**
- * Whether the replicas have to be compared with the pageserver. Comparing begins before a rescue is planned. Otherwise
- * even the rescue's first plan could give up the history that the pageserver has.
+ * Whether the replicas' commits have to be compared with the pageserver's. That is so during a rescue, and as soon as two histories are
+ * seen. If the comparison waited for a rescue to be planned, the first plan could give up the history that the pageserver has.
  */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
   if (hasOpenRescue(context)) return true;
@@ -104,7 +107,9 @@ async function compare(
   return await compareLastCommit(context, { startLsn, endLsn, segmentBytes, readByte }, position, latestUs, signal);
 }
 
-/** Compares the last commit that `wal` has before `position` with the pageserver's, which was made at `timeUs`. */
+/**
+ * Compares the last commit that `wal` has before `position` with the pageserver's last commit before that LSN, which was made at `timeUs`.
+ */
 export async function compareLastCommit(
   asking: Asking,
   wal: SparseWal,

@@ -27,8 +27,8 @@ export async function checkPageserverHistory(
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check only histories that may fork before the end of the baseline. A later fork comes
-    // from a compute whose term the baseline lacks, and the rescue's plan recognizes such a compute by itself.
+    // Once a rescue is planned, check only replicas whose history may diverge before the end of the baseline. If a history diverges later,
+    // a compute with a term that is not in the baseline has written it, and the rescue's plan recognizes that without this check.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

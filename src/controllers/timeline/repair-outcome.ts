@@ -16,16 +16,16 @@ const FAILURES_MAX = 3;
 type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
 /**
- * Whether `fencing: Never` forbids the repair. If the cluster has that setting, `restore` would refuse to copy. If only
- * the timeline has it, `restore` does not know, so the operator must not ask for the copy.
+ * Whether `fencing: Never` forbids the repair. If the cluster has that setting, `restore` itself would refuse to copy. But `restore` does
+ * not see a single timeline's setting, so in that case the operator must not request the repair.
  */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
 /**
- * Whether waiting for a restart is useless. Either nobody may restart the pod, or the last restart has left the seal in
- * place, and the operator will not try again soon.
+ * Whether it is useless to wait for a pod's restart to replace a sealed replica. That is so if nobody may restart the pod. It is also so if
+ * the last restart has left the seal in place, and the operator will not try again soon.
  */
 export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): boolean {
   const { cluster, record, timeline, settings, clock } = context;

@@ -70,7 +70,8 @@ export function begunMoves(
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // A timeline with generation 1 has never been migrated.
+  // Whether the safekeeper may have been a member before. If the earlier members are unknown, the generation tells: a timeline with
+  // generation 1 has never been migrated.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>
@@ -102,9 +103,9 @@ export function replacementEntry(
 }
 
 /**
- * The value of `neon.safekeepers` for the compute, from the addresses that safekeepers advertise. Only safekeepers with
- * a compute advertise theirs. If every known address is its safekeeper's host with the same port, a missing address is
- * derived in the same way. Otherwise a person has to fill in a placeholder.
+ * The value of `neon.safekeepers` for the compute, built from the addresses that the safekeepers advertise. A safekeeper's address is known
+ * only while it has a compute. A missing address is guessed as the safekeeper's host plus a port, if all known addresses have that form and
+ * the same port. Otherwise the value has a placeholder for a person to fill in.
  */
 export function computeList(
   ids: readonly SafekeeperId[],
@@ -115,7 +116,7 @@ export function computeList(
   const addresses = new Map(advertised.filter(([, address]) => address !== ''));
   const hostOf = (id: SafekeeperId) => {
     const url = safekeepers.get(id)?.peerUrl ?? '';
-    // A safekeeper that was away when spec.discovery changed has no address.
+    // The URL is empty for a safekeeper that has been down since spec.discovery was changed.
     return URL.canParse(url) ? new URL(url).hostname : undefined;
   };
   const known = ids.flatMap((id) => {

@@ -31,7 +31,8 @@ import type { Tracking } from '../state/tracking.ts';
 export interface ReporterOptions {
   readonly statusWriter: Pick<StatusWriter<SafekeeperTimelineStatus, SafekeeperTimeline>, 'write'>;
   /**
-   * Removes fields that the CRD on the API server does not know. Otherwise the status would look changed every time.
+   * Removes fields that the CRD on the API server does not know. The API server drops such fields, so the new status would otherwise always
+   * differ from the stored one.
    */
   readonly storable: (status: SafekeeperTimelineStatus) => SafekeeperTimelineStatus;
   readonly inventory: InventoryObjects;
@@ -58,8 +59,8 @@ interface Reported {
 }
 
 /**
- * The last step of a reconcile: it writes the status if that has changed, and sends an event and a log line if the
- * outcome has.
+ * The last step of a reconcile. It writes the status if the status has changed, and sends an event and a log line if the outcome has
+ * changed.
  */
 export class Reporter {
   private readonly options: ReporterOptions;

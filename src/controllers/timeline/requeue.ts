@@ -27,7 +27,8 @@ const NEW_LIST_MS_MIN = 60_000;
 const POLL_MS_EACH = 20;
 
 /**
- * The status `Queued` is written only after this time. Of many timelines that queue together, most are restored sooner.
+ * A timeline's status says `Queued` only after it has been queued for this long. When many timelines queue together, most are restored
+ * sooner, which saves that write.
  */
 const QUEUE_UNREPORTED_MS = 20_000;
 
@@ -37,8 +38,8 @@ export function isTransientProgress({ held, waitedMs }: Judged): boolean {
 }
 
 /**
- * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention loses its
- * `Tracking`, and is left to the periodic checks.
+ * Ends a reconcile, and returns the time in ms until the next one. If the timeline needs no attention, its `Tracking` is dropped, and only
+ * the periodic checks read it from then on.
  */
 export function nextReconcileMs(context: ReconcileContext, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = context;
@@ -95,8 +96,8 @@ function backlogDelayMs(
 }
 
 /**
- * Time in ms during which a reconcile would only refresh the status. A scan or a free slot still enqueues the timeline
- * sooner.
+ * For how many ms a reconcile of the timeline would only refresh its status, and could start nothing. A scan or a free slot for recoveries
+ * can still trigger a reconcile sooner.
  */
 function idleForMs(outcome: Outcome, nowMs: number): number {
   if (outcome.kind === 'Queued') return Infinity;

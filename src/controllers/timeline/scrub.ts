@@ -18,10 +18,10 @@ const ROUND_SEGMENTS_MAX = 16;
 const TIMEOUT_MS = 20_000;
 
 /**
- * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as
- * damaged. It marks only as many members as leave enough witnesses for a repair, and marks the others after that
- * repair. That is safe: a damaged member still knows where its log ends, and `restore` takes each WAL record from a
- * member that has it intact.
+ * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as damaged. If marking them
+ * all would leave too few witnesses for a repair, the others are marked only after that repair. Using them as witnesses meanwhile is safe:
+ * a member with wrong bytes still reports correctly where its WAL ends, and `restore` takes each WAL record from a member that has it
+ * intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -49,9 +49,9 @@ export async function scrub(
 }
 
 /**
- * Checks a member's known damage again, once its files look complete. Complete files alone do not show that the damage
- * is gone: they also look complete after the bad segment was uploaded, when all members read the same object from
- * remote storage. Undefined without a response.
+ * Checks whether a member that was damaged still is, once none of its WAL files seems to be missing. Complete files alone do not prove that
+ * the damage is gone: the bad segment may have been uploaded, and all members then read that same segment from remote storage. Undefined if
+ * the check gets no response.
  */
 export async function recheckDamage(
   context: ReconcileContext,
@@ -66,7 +66,8 @@ export async function recheckDamage(
     if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
     const { walSegmentSize: size, timelineStartLsn, backupLsn = INVALID_LSN } = own.status;
     const shared = sharedSegments(members);
-    // Check all shared segments if none is named: a restarted operator knows only which member was damaged.
+    // If the damaged segment is not known, check the segments that the members share. That happens after a restart of the operator, because
+    // it stores only which member was damaged.
     const names = damage.segments.length > 0 ? damage.segments : shared.map(({ name }) => name);
     for (const name of names.slice(-ROUND_SEGMENTS_MAX)) {
       const number = parseSegmentFileName(name, size)?.segment;
@@ -89,8 +90,8 @@ export async function recheckDamage(
 }
 
 /**
- * Whether the segment begins with zeros. A safekeeper cannot have uploaded a missing file, but it can have uploaded one
- * that was created again empty.
+ * Whether the segment begins with zeros. That is how a lost WAL file shows in remote storage: a safekeeper cannot upload a missing file,
+ * but it may have created the file again, empty, and uploaded that.
  */
 async function hasHole(
   { timeline }: ReconcileContext,

@@ -15,7 +15,7 @@ export function byPrecedence(objects: readonly SafekeeperTimeline[]): Safekeeper
   );
 }
 
-/** Oldest first, then by name, so that all operators choose the same. */
+/** Sorts the oldest first, and then by name, so that every operator process chooses the same object. */
 function byAge(a: SafekeeperTimeline, b: SafekeeperTimeline): number {
   const [createdA, createdB] = [a.metadata.creationTimestamp ?? '', b.metadata.creationTimestamp ?? ''];
   if (createdA !== createdB) return createdA < createdB ? -1 : 1;

@@ -25,9 +25,9 @@ export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
 const CLUSTERS_MAX = 256;
 
 /**
- * Reads the objects again from the API server before a recovery, and returns why they forbid it; otherwise undefined.
- * The caches that allowed the recovery may be outdated without any sign: when etcd is restored from a backup, a watch
- * can stay open and deliver nothing.
+ * Before a recovery, reads the SafekeeperCluster and the SafekeeperTimeline again from the API server. Returns why they no longer allow the
+ * recovery, or undefined if they do. The cached objects are not enough, because they may be outdated without any sign: after etcd is
+ * restored from a backup, a watch can stay open and deliver nothing.
  */
 export async function findStaleInput(
   { object, spec, cluster }: Basis,

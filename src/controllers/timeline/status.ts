@@ -171,8 +171,8 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether a rescue only waits for a restart that its status already shows. The status is then not written again,
- * because otherwise every restart would cost a write for each of the safekeeper's timelines.
+ * Whether the only news is that a safekeeper is down for a restart which the rescue's status already announces. The status is then not
+ * written again, because every restart would otherwise cost a write for each of the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
@@ -203,8 +203,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
     [status.alternative?.text, status.alternative?.command],
-    // Write the status when the note about an ignored annotation changes: the annotation's author waits for a response,
-    // and no other field shows one.
+    // Write the status when its note about an ignored annotation changes. The person who set the annotation is waiting for a response, and
+    // only the message has one.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
@@ -284,7 +284,7 @@ function proposalEntry(proposal: Proposal): ProposalEntry {
   };
 }
 
-/** The status of a running recovery, and of a failed attempt until the next one. */
+/** The entry `status.recovery`. It describes the running recovery, or, between two attempts, the one that has failed. */
 export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }: RecoveryTask): RecoveryEntry {
   return {
     recipient: Number(intent.recipient),

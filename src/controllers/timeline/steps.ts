@@ -22,7 +22,7 @@ import type { TimelineRecord } from '../state/record.ts';
 import type { Observer } from '../recoveries/replica-reads.ts';
 import type { Tracking } from '../state/tracking.ts';
 
-// What the steps of a reconcile hand to each other.
+// The types that the steps of a timeline's reconcile pass to each other.
 
 /** The timeline of a reconcile, with its settings. */
 export interface ReconcileContext extends Observer {
@@ -62,7 +62,7 @@ export interface Decision {
   readonly actions: readonly Action[];
 }
 
-/** A migration that a timeline needs, with the means to carry it out. */
+/** A migration that a timeline needs, and the cluster's queue that carries out migrations. */
 export interface WantedMigration {
   readonly migration: Migration;
   readonly migrations: Migrations;
@@ -76,15 +76,15 @@ export interface Rescuing {
   /** The rescue's notes for `status.internal`; undefined if the stored notes stay. */
   readonly notes?: RescueNotes;
   /**
-   * Undefined unless the rescue is under way. `Preparing`: it will soon need a restart, and other rescues wait so that
-   * one restart serves them all.
+   * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need a pod's restart. Other rescues then delay
+   * their restarts, so that one restart serves them all.
    */
   readonly stage?: 'Preparing' | 'Running';
   /** The member whose pod is being restarted for the rescue. */
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
-  /** The members that may get `seed` in any order. */
+  /** The members that may get `seed`. Their pods can be restarted for that in any order. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** A new baseline, which replaces all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;

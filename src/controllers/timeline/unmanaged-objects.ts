@@ -26,10 +26,7 @@ const FIRST_SCAN_TIMEOUT_MS = 10_000;
 /** Time for the garbage collector to delete the objects of a deleted cluster. */
 const COLLECTION_TIMEOUT_MS = 60_000;
 
-/**
- * Objects that do not represent a managed timeline: duplicates, those being deleted, and those without a usable
- * cluster.
- */
+/** Handles the SafekeeperTimelines that the operator does not use: duplicates, those being deleted, and those without a usable cluster. */
 export class UnmanagedObjects {
   private readonly options: UnmanagedObjectsOptions;
   private readonly reporter: Reporter;
@@ -55,9 +52,9 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the object can be left to the first scan of its cluster, which will enqueue it. That saves one reconcile
-   * for each object when the operator starts. If the scan takes long, the objects are enqueued earlier, so that their
-   * statuses say what they wait for.
+   * Whether the object needs no reconcile of its own yet, because the first scan of its cluster will enqueue it. That saves one reconcile
+   * for each object when the operator starts. If the scan takes long, the objects are enqueued before it ends, so that their statuses say
+   * what they wait for.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
@@ -128,8 +125,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // If the operator created the object, advise a person to delete all such objects. Backup tools restore objects
-    // without their owners, so the garbage collector leaves them.
+    // If the operator created the object, advise a person to delete all objects of the missing cluster. The garbage collector has not
+    // deleted them, probably because a backup tool has restored them without their owner references.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all SafekeeperTimelines that the operator created for it'),

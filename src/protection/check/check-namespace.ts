@@ -46,7 +46,7 @@ export interface Checked {
   readonly findings: readonly StoredFinding[];
   /** What was checked and is in order. */
   readonly passed?: readonly string[];
-  /** Remarks that are worth knowing, about things that do not keep a disk from healing. */
+  /** Remarks for the user that are not findings, because a lost disk would heal in spite of them. */
   readonly notes?: readonly string[];
   /** The manifests that a person has to apply. */
   readonly manifests: readonly object[];
@@ -65,7 +65,8 @@ export interface CheckedNamespace {
 
 const NEEDS_MANIFESTS: ReadonlySet<string> = new Set(['PermissionMissing', 'WebhookUnavailable', 'GuardUnavailable']);
 /**
- * An operator counts as gone when its lease is this old. That is far longer than a lease lasts, because clocks differ.
+ * `check` assumes that no operator runs if the operator's Lease was last renewed this long ago. The limit is far longer than a Lease lasts,
+ * because the user's clock may differ from the operator's.
  */
 const LEASE_AGE_MAX_MS = 120_000;
 
@@ -113,8 +114,8 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether applying the manifests that `check` prints would fix the finding. For some reasons only the text of the fix
-  // shows that, because the status may be from an earlier release.
+  // Whether the finding would be fixed by applying the manifests that `check` prints. Usually the finding's reason shows that. For three
+  // reasons the text of its fix is searched instead, because a status that an earlier release wrote has nothing else to go by.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
@@ -149,7 +150,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
   };
 }
 
-/** An additional NetworkPolicy for each one that blocks the operator or `restore`. */
+/**
+ * For each NetworkPolicy that keeps the operator or `restore` from reaching the safekeepers, a new NetworkPolicy that lets them through.
+ */
 async function networkPoliciesFor(
   { client, namespace, installation, signal }: CheckedNamespace,
   { name, spec, pods }: ClusterView,

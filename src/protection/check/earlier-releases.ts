@@ -7,8 +7,8 @@ import type { Pod } from '../pods/pod.ts';
 // their templates, or the permissions in their namespace.
 
 /**
- * These patterns match the text of findings. The status may be from another release, in which only the text tells these
- * findings apart.
+ * These patterns recognize certain findings by their text. The findings all have the reason `Undetermined`, and the status may have been
+ * written by another release of the operator, so there is no other field to go by.
  */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
@@ -16,8 +16,8 @@ const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /**
- * Whether the finding only asks for a proof, such as a dry run, that upgrading the operator cannot provide by itself.
- * `check` tolerates such a finding, so that a script which passed before the upgrade still passes.
+ * Whether the finding only says that something has not been tested yet, for example by a dry run, and an upgrade of the operator does not
+ * run that test by itself. `check` does not fail for such a finding, so that a script which passed before the upgrade still passes.
  */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;

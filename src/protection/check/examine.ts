@@ -23,8 +23,8 @@ const SURVEY_TIMEOUT_MS = 5_000;
 const SURVEY_CONCURRENCY = 8;
 
 /**
- * Collects the evidence for a cluster that no operator reports on, and adds findings for what could not be read.
- * Safekeepers are read through the API server's proxy, without a token.
+ * Collects the facts that the checks need, for a cluster whose status no operator has written. It also returns a finding for each kind of
+ * object that it could not read. Safekeepers are read through the API server's proxy, without a token.
  */
 export async function examine(
   client: KubeClient,

@@ -31,17 +31,16 @@ function ofOnePod([key]: Label): boolean {
 }
 
 /**
- * Whether the label names one instance. Where each pageserver has its own workload, a number tells them apart: `id:
- * "1"`, `app: pageserver-1`.
+ * Whether the label belongs to one particular pageserver, and not to all. Where each pageserver has its own workload, such a label ends in
+ * a number: `id: "1"`, `app: pageserver-1`.
  */
 function ofOneInstance(label: Label): boolean {
   return ofOnePod(label) || /(^|-|pageserver)\d+$/.test(label[1]);
 }
 
 /**
- * A selector for the pageserver pods that uses none of the labels for which `isLeftOut` holds. Labels that name one
- * instance have to be left out: with a single pageserver they seem common to all, but a second pageserver would not
- * have them.
+ * A selector for the pageserver pods that uses none of the labels for which `isLeftOut` returns true. Callers leave out labels that belong
+ * to one particular pageserver: a selector with such a label would miss any pageserver that is added later.
  */
 function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
   const stripped = all.filter(runsPageserver).map((pod) => {

@@ -7,7 +7,9 @@ import type { Owners } from '../pods/workloads.ts';
 
 const DEFAULT_PORT = 7676;
 const DEFAULT_WAL_PORT = 5454;
-/** Labels that change with a rollout or an upgrade, or that others add later. */
+/**
+ * Matches labels that are unfit for a selector: they change with a rollout or an upgrade, or another program adds them to the running pod.
+ */
 const VOLATILE =
   /hash|revision|version|chart|checksum|generation|pod-index|run-id|^(velero\.io|safekeeper\.dev|topology\.kubernetes\.io)\//;
 /** The Secret that a person has to create if the safekeepers require a token, and their pods mount none. */
@@ -31,9 +33,9 @@ export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
 }
 
 /**
- * A selector that matches exactly `pods` among `all`, and the pods that will replace them; undefined if their labels
- * allow none. It prefers labels of the workload's own selector, which cannot change, and then those of its template,
- * which the next pod gets.
+ * A selector that matches `pods` and the pods that will replace them, but no other pod in `all`. Undefined if the pods' labels allow no
+ * such selector. Labels from the workload's own selector are preferred, because they cannot change. The second choice is labels from the
+ * workload's pod template, because the next pod will have them too.
  */
 export function selectorFor(
   pods: readonly Pod[],
@@ -75,7 +77,7 @@ function selectorBy(
   );
 }
 
-/** The spec of a protected cluster, with the port and the credentials of one of its pods. */
+/** The SafekeeperCluster spec that `check` proposes, with protection turned on. The port and the credentials are taken from `pod`. */
 export function proposeSpec(pod: Pod, selector: PodSelector, guardRollouts: boolean): SafekeeperClusterSpec {
   const container = findSafekeeper(pod) ?? { name: '' };
   const isHttpHidden =
@@ -108,7 +110,7 @@ export function walPortOf(pod: Pod): number {
   return Number(/:(\d+)$/.exec(listened)?.[1] ?? DEFAULT_WAL_PORT);
 }
 
-/** Finds the Secret and key behind the file that one of the safekeeper's flags names. */
+/** If the safekeeper's `flag` names a file that is mounted from a Secret, returns that Secret's name and key. */
 function secretOf({ spec }: Pod, container: Container, flag: string) {
   const path = flagValue(container, flag) ?? '';
   const mount = mountOf(container, path);

@@ -17,7 +17,7 @@ export const REPLACEMENT_NOTE =
   `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
   "all replicas, the operator deletes the PVC of that node's safekeeper, retains the old volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.";
 
-/** Whether a safekeeper's volume is bound to its node. False if that cannot be read. */
+/** Whether at least one safekeeper has a volume that is bound to a node. False if the user may not read the volumes. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
   try {
     for (const pod of view.pods) {
@@ -30,7 +30,10 @@ export async function hasLocalVolumes(client: KubeClient, view: ClusterView, sig
   return false;
 }
 
-/** Notes on the volumes of an existing cluster: local ones, retained ones, and quarantined replicas. */
+/**
+ * The notes that `check` prints about an existing cluster's disks: volumes that are bound to nodes, old volumes that were kept after a
+ * replacement, and replicas in quarantine.
+ */
 export async function notesOnVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<string[]> {
   const lacksSetting =
     view.spec.protection?.replaceVolumesAfter === undefined && (await hasLocalVolumes(client, view, signal));
@@ -66,7 +69,8 @@ export function permissionsForVolumes(
 }
 
 /**
- * Whether the installed policy for volumes is outdated: that of release 0.2.0 allows more. False if it cannot be read.
+ * Whether the installed admission policy that limits the operator's changes to volumes is outdated. The policy of release 0.2.0 allows more
+ * changes than today's. False if the policy cannot be read.
  */
 export async function hasOtherVolumePolicy(client: KubeClient, { name }: Installation, signal: AbortSignal) {
   const policy = await getIfPossible(client, POLICIES, { name: `${name}-volumes` }, signal);

@@ -5,9 +5,8 @@ import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 
 /**
- * Lines that say what was checked and is in order. `findings` must include those that the spec accepts or would
- * resolve. A line is printed only if its check could read what it needs, because otherwise the lack of a finding proves
- * nothing.
+ * The lines in which `check` lists the checks that have passed. `findings` must be complete, including findings that the spec accepts or
+ * would resolve. A check is listed only if it could read all that it needs, because otherwise the lack of a finding proves nothing.
  */
 export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;

@@ -19,7 +19,7 @@ export interface Patching extends Reader {
   readonly signal: AbortSignal;
 }
 
-/** Where a pod is defined. */
+/** The place where a pod's spec is defined: the template of its workload, or else the pod itself. */
 interface Source {
   readonly spec: Pod['spec'];
   /** JSON Pointer to the object that has `spec`. */
@@ -105,7 +105,7 @@ function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   if (container === undefined || access === undefined) return [];
   const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
   const wanted = withStorageAccess(container, access);
-  // Fill in empty values before comparing, because the API server drops them.
+  // Treat a missing `value` as an empty string in the comparison, because the API server drops empty values when it stores an object.
   const stored = (list: readonly object[] = []) => list.map((each) => ({ value: '', ...each }));
   const changes = (['env', 'envFrom', 'volumeMounts'] as const)
     .filter((field) => !semanticEqual(stored(container[field]), stored(wanted[field])))

@@ -13,7 +13,10 @@ import { planRehearsals, replacedBy } from '../proofs/rehearsals.ts';
 import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.ts';
 import type { Finding } from '../findings/finding.ts';
 
-/** A setting that this installation needs beyond the usual ones, or a finding that no setting resolves. */
+/**
+ * One adjustment of the SafekeeperCluster that `check` proposes: settings that this installation needs beyond the usual ones, or a finding
+ * if no setting would help.
+ */
 export interface Tailoring {
   readonly settings?: Partial<
     Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings' | 'replaceVolumesAfter'>
@@ -24,8 +27,8 @@ export interface Tailoring {
 }
 
 /**
- * Finds out, before any pod is restarted, what would keep a new pod with `restore` from starting, and which settings
- * would help. It stores nothing.
+ * Finds out, before any pod is restarted, what would keep a new pod with `restore` from starting, and which settings would help. It changes
+ * nothing in Kubernetes.
  */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
   return await Promise.all(
@@ -96,8 +99,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // Propose `replaceVolumesAfter` only together with `guardRollouts`. Both need admission policies, and `guardRollouts`
-  // is proposed only where those exist.
+  // Propose `replaceVolumesAfter` only if `guardRollouts` was proposed. That is a way to tell whether Kubernetes supports admission
+  // policies, which both settings need.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

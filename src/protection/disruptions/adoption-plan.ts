@@ -23,8 +23,8 @@ export function planAdoption(view: RolloutView): Restart | undefined {
     ),
   );
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
-  // Delete a pod that has neither a node nor `restore`: it was created while the webhook was down. It may be waiting
-  // for a volume that is gone, and would later start on an empty one.
+  // Delete a pod that lacks `restore` and is not scheduled yet. Such a pod was created while the webhook was down. It may be waiting for a
+  // volume that is gone, and would later start its safekeeper on an empty volume.
   const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
   if (unstarted !== undefined)
     return gated(view, {
@@ -57,9 +57,9 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
 }
 
 /**
- * Whether a pod should be restarted just to prove that `restore` reaches its peers. That is needed while no start has
- * shown it, for example with containers of an earlier release. It is useless in a new cluster, where `restore` contacts
- * no peer.
+ * Whether a pod should be restarted only to test that its `restore` container can reach the other safekeepers. The test is needed until
+ * some `restore` has reported that it reached one, which containers of earlier releases do not report. The test is skipped in a new
+ * cluster, where `restore` contacts no other safekeeper.
  */
 export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;

@@ -33,9 +33,9 @@ export function whyNotSameAgain(
 }
 
 /**
- * Why the pod's node may be dead, so that the pod might not come back. If the safekeeper does not respond, the restart
- * needs evidence that its kubelet works. That Kubernetes still calls the pod ready is not enough, because the node may
- * have just died.
+ * Why the pod's node may be dead, in which case the pod might not come back after a restart. If the safekeeper does not respond, there must
+ * be evidence that the node's kubelet works. A pod that is still marked Ready is no such evidence, because Kubernetes keeps that mark for a
+ * while after a node dies.
  */
 export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
   if (pod.spec.nodeName === undefined) return 'it has no node';
@@ -48,9 +48,9 @@ export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
 }
 
 /**
- * Why this pod could keep the later pods from being created. An OrderedReady StatefulSet creates them only when this
- * one is ready, so its `restore` must not wait for them. `restore` never waits on a disk with replicas. On an empty
- * disk it waits for its peers, unless the roster names every timeline.
+ * Why this pod could keep the pods with higher ordinals from being created again. An OrderedReady StatefulSet creates those pods only when
+ * this pod is ready, so this pod's `restore` must not wait for them. `restore` never waits if the disk has replicas. If the disk is empty,
+ * `restore` waits for the other safekeepers, unless the roster names every timeline.
  */
 export function whyHoldsUpOthers(view: SuccessorView, pod: Pod): Objection | undefined {
   const workload = view.owners?.get(pod)?.workload;

@@ -1,6 +1,6 @@
 import type { Advice } from '../../domain/advice.ts';
 
-/** One reason for each rule in gate.ts. */
+/** Why a pod may not be removed. Each value is the name of one rule in gate.ts. */
 export type BlockerReason =
   | 'NotPermitted'
   | 'NoController'
@@ -34,15 +34,15 @@ export interface Objection {
   readonly advice: Advice;
 }
 
-/** A blocker that stays until a person acts. */
+/** A reason against removing a pod that lasts until a person acts. */
 export interface LastingBlocker extends Objection {
   readonly reason: BlockerReason;
   readonly isPassing: false;
 }
 
 /**
- * A blocker without advice. Either it ends by itself, or its cause is an incident for which the status gives advice
- * elsewhere.
+ * A reason against removing a pod that comes without advice. Either it ends by itself, or it is caused by an incident for which another
+ * part of the status gives advice.
  */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;

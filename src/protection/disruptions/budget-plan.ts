@@ -11,10 +11,14 @@ export interface BudgetPlan {
 }
 
 /**
- * Plans the PodDisruptionBudget of a cluster's pods. `mayLabel` says that verified pods get their label before it is
- * applied. A pod is *verified* if it has all its replicas. An *open* budget allows one eviction, and counts only
- * verified pods. So a pod that comes back ready but empty blocks further evictions, even while the operator is down. A
- * closed budget allows none, and selects all pods, because an unverified one may have the only copy of some WAL.
+ * Plans the PodDisruptionBudget of a cluster's pods.
+ *
+ * A pod is *verified* if its safekeeper has all its replicas. `mayLabel` is true if the caller gives verified pods their label before it
+ * applies the budget.
+ *
+ * An *open* budget allows one eviction, and counts only verified pods. So a pod that comes back ready but empty blocks further evictions,
+ * even while the operator is down. A *closed* budget allows no eviction. It selects all pods, because an unverified pod may have the only
+ * copy of some WAL.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;

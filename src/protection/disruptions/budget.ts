@@ -41,8 +41,8 @@ export function budgetName(cluster: string): string {
 }
 
 /**
- * Whether the cluster wants a PodDisruptionBudget, but another budget is in the way, or an admission policy refuses one
- * that allows no eviction.
+ * Whether the spec asks for a PodDisruptionBudget that the operator cannot provide. Either somebody else's budget selects the pods or has
+ * the same name, or an admission policy refuses budgets that allow no eviction.
  */
 export function isObstructed({ source }: ClusterSpec, budgets: Budgets | undefined): boolean {
   const isWanted = source.kind === 'pods' && source.disruptionBudget;
@@ -69,8 +69,8 @@ export function sortBudgets(
 }
 
 /**
- * Creates, updates or removes the budget. Kubernetes deletes it with `owner`, which is the cluster by default. Returns
- * whether it has written anything.
+ * Creates, updates or removes the PodDisruptionBudget, and returns whether it has written anything. Kubernetes deletes the budget when
+ * `owner` is deleted; the default owner is the SafekeeperCluster.
  */
 export async function applyBudget(
   client: Pick<KubeClient, 'apply' | 'delete'>,

@@ -9,8 +9,8 @@ import { RESCUING } from './repair-plan.ts';
 export type NextImage = (pod: Pod) => string | undefined;
 
 /**
- * Why the pod's `restore` container has failed. Undefined if the next pod has another image, because that one may not
- * fail.
+ * Why the pod's `restore` container has failed. Undefined if it has not failed, or if the pod's replacement would run another image of
+ * `restore`, which may work.
  */
 export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | undefined {
   const image = findRestore(pod)?.image;

@@ -41,12 +41,15 @@ export type Purpose =
   /** The command `repair`, and all advice to restart a pod. */
   | 'Request'
   /**
-   * The operator deletes a pod whose safekeeper is not serving, because the new pod may work: it has a newer template,
-   * or no `restore`.
+   * The operator deletes a pod whose safekeeper is not serving, because the pod's replacement may work. The replacement either has a newer
+   * template, or lacks the `restore` container that kept the old pod from starting.
    */
   | 'Revive'
   | 'NewVolume'
-  /** Like `NewVolume`, for a person who accepts that the disk may have the last copy of commits. */
+  /**
+   * The pod is removed so that it gets a new volume, as with `NewVolume`. But here a person has accepted that the old disk may have the
+   * last copy of some commits.
+   */
   | 'GiveUpDisk'
   | 'Drain';
 
@@ -63,8 +66,8 @@ export interface GateView extends SuccessorView {
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
 
 /**
- * A rule of the gate. It applies to every purpose that is not in `except`. It must give advice, unless its objection
- * ends by itself (`isPassing`).
+ * A rule that can forbid the removal of a pod. It applies to every purpose that is not in `except`. The rule must tell the user what to do,
+ * unless its objection ends by itself (`isPassing`).
  */
 type Rule = { readonly except: readonly Purpose[] } & (
   | { readonly ask: Ask<Objection>; readonly isPassing?: false }
@@ -72,17 +75,20 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * Purposes for which the time of the removal is chosen elsewhere: by a person, by a drain, or for a new volume by
- * new-disk-plan.ts.
+ * Reasons for removing a pod where the time of the removal is not the gate's choice. A person or a drain chooses it, or new-disk-plan.ts
+ * does for a new volume.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** Purposes for which the pod is meant to leave its node, or is not running there anyway. */
+/**
+ * Reasons for removing a pod where it does not matter whether the new pod fits on the same node: the pod is meant to leave that node, or
+ * its safekeeper is not serving anyway.
+ */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** Purposes that do not need `restore` in the new pod. */
+/** Reasons for removing a pod where the new pod does not need a `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * Purposes that go ahead although it is not proven that the new pod will work. Without that proof only two purposes are
- * blocked: `Adopt`, because skipping it loses nothing, and `RestartAll`, because it leaves no safekeeper running.
+ * Reasons for removing a pod that are important enough to go ahead without proof that the new pod will work. Only two purposes need that
+ * proof: `Adopt`, because skipping it loses nothing, and `RestartAll`, because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */

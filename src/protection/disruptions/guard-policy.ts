@@ -17,8 +17,8 @@ const BINDINGS: ResourceType = {
 };
 export const GUARD_BINDINGS = { type: BINDINGS, labelSelector: LABEL };
 /**
- * The user names under which Kubernetes' controllers delete pods. The last name is used by all controllers if they have
- * no service accounts of their own.
+ * The user names under which Kubernetes' controllers delete pods. `system:kube-controller-manager` is the name of all controllers that have
+ * no service account of their own.
  */
 const CONTROLLERS = [
   'system:serviceaccount:kube-system:statefulset-controller',
@@ -36,9 +36,9 @@ export async function readGuardPolicy(
 }
 
 /**
- * The admission policy that leaves the deletion of guarded pods to the operator. It applies only while the operator's
- * service account may evict those pods, and may update Leases in its own namespace. So a policy that is left over after
- * uninstalling blocks nothing.
+ * The admission policy that keeps StatefulSets and ReplicaSets from deleting guarded pods, so that the operator can replace them one at a
+ * time. The policy applies only while the operator's service account may evict those pods, and may update Leases in its own namespace. So
+ * if the policy is left over after the operator was uninstalled, it blocks nothing.
  */
 export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const operator = `authorizer.serviceAccount('${account.namespace}', '${account.name}')`;

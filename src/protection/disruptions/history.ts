@@ -34,8 +34,8 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
 }
 
 /**
- * Whether this pod's repair is still under way. Until it ends, the result stored in the safekeeper's backoff is that of
- * an earlier repair.
+ * Whether this pod's repair is still under way. During that time the `result` in the safekeeper's entry of `backoffs` belongs to an earlier
+ * repair, and must not be used for this one.
  */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;

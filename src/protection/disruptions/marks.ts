@@ -13,8 +13,8 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A pod keeps the label `verified` as long as its safekeeper's
- * process runs, even if a problem appears. In that case the PodDisruptionBudget is changed to block evictions.
+ * The labels and annotations that a pod should have. A pod keeps the label `verified` as long as its safekeeper's process runs, even if a
+ * replica goes bad. Evictions are then blocked by changing the PodDisruptionBudget, not by removing the label.
  */
 export function marksFor(
   view: ClusterView,

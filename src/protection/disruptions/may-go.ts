@@ -16,9 +16,9 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
-// Rules for the gate and the PodDisruptionBudget: can the other safekeepers do without this one? `status.maintenance`
-// says what the timelines need, but is out of date as soon as a safekeeper restarts. If the answer is unknown, the pod
-// stays.
+// Rules that say whether the other safekeepers can do without a given one, used by gate.ts and for the PodDisruptionBudget. They check the
+// pods as well as `status.maintenance`, because that field is out of date as soon as a safekeeper restarts. If the answer is unknown, the
+// pod must stay.
 
 /** Why the pod has to stay, as a message; undefined if it may be removed. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
@@ -32,8 +32,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum)
     return "some timelines have no majority, and this safekeeper's disk may have their last copy";
-  // Require the other pods to be verified only if this pod is verified itself. Otherwise two safekeepers with bad
-  // replicas would wait for each other, even if they share no timeline that needs them.
+  // If this pod is not verified (it may lack replicas), do not require the other pods to be verified. Otherwise two safekeepers with bad
+  // replicas would each wait for the other's repair, even if they have no timeline in common.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -57,8 +57,8 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
 }
 
 /**
- * Whether this safekeeper's disk may hold timelines although the operator knows of none. Empty peers do not rule that
- * out, if this safekeeper has been unreachable since before the operator was installed.
+ * Whether this safekeeper's disk may hold timelines although the operator knows of none. That is possible if the operator has never been
+ * able to read this safekeeper, even when all the other safekeepers are empty.
  */
 export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;

@@ -18,16 +18,18 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * If a safekeeper that was declared gone returns and is restarted, the repair waits this long for it. After that it
- * counts as gone again.
+ * How long a repair waits for the restarted pod of a safekeeper that a person had declared gone, but that had come back. After this time
+ * the safekeeper counts as gone again.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
-/** Like `GONE_AGAIN_MS`, but while the pod's `restore` container responds, because it may be copying. */
+/**
+ * The longer limit that replaces `GONE_AGAIN_MS` while the pod's `restore` container responds, because `restore` may be copying timelines.
+ */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /**
- * A rescue may restart one safekeeper this many times without a backoff, because it needs that many to replay WAL from
- * remote storage.
+ * A rescue may restart one safekeeper this many times without a delay in between. Replaying WAL from remote storage takes that many
+ * restarts.
  */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
@@ -38,8 +40,8 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After this many guessed restarts (see `GUESSES`) have not helped, the backoff applies to the whole safekeeper,
- * whichever timeline shows the problem.
+ * After this many restarts for a cause in `GUESSES` have not helped, the safekeeper is not restarted for that cause again, even if the
+ * problem now shows on another timeline.
  */
 const GUESSES_MAX = 2;
 
@@ -74,7 +76,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // Do not delay the next attempt if other safekeepers were down, because `restore` then had no peers to copy from.
+    // If other safekeepers were down, end the repair without delaying the next attempt. The repair had no fair chance, because `restore`
+    // could not copy from them.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -147,7 +150,7 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // Call the repair `Unchanged` only when its backoff has ended, which gives a compute time to reconnect.
+    // Conclude that the repair changed nothing (`Unchanged`) only after its backoff has ended. Until then a compute may still reconnect.
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;

@@ -17,8 +17,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
   const others = view.pods.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) && !isTerminating(pod));
   const group = [first, ...others];
-  // Restart no pods together in an OrderedReady StatefulSet. `restore` needs an answer from each of the other pods, and
-  // the StatefulSet would not create them yet.
+  // Do not restart pods together if they are in one OrderedReady StatefulSet. `restore` in the first pod would wait for an answer from the
+  // later pods, which the StatefulSet creates only when the first pod is ready.
   const holdsUpAnother = (pod: Pod) =>
     group.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, view.owners?.get(pod)?.workload));
   if (group.some(holdsUpAnother)) return [];

@@ -5,8 +5,8 @@ import { isTerminating, type Pod } from '../pods/pod.ts';
 import { blockersOf, type GateView } from './gate.ts';
 
 /**
- * The advice to restart the first of `pods` that may stop, worded by `text`. If none may stop, the advice says what has
- * to happen first.
+ * Advises the user to restart the first of `pods` that may be stopped; `text` is the wording of that advice. If none of them may be
+ * stopped, the advice says instead what has to happen first.
  */
 export function adviseRestart(view: GateView, pods: readonly Pod[], text: string): Advice {
   const asked = pods

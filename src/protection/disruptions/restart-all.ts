@@ -13,9 +13,9 @@ export interface RestartOfAll {
 }
 
 /**
- * Plans the restart of all safekeepers at the same time. It does not ask whether the timelines can spare them, because all
- * commits pause. It asks instead that each of them is expected to come back, with its disk and with `restore`. Safekeepers
- * that no timeline depends on are left alone. A pure function.
+ * Plans the restart of all safekeepers at the same time (`repair --all`). Unlike for other restarts, it does not matter whether the
+ * timelines can spare a safekeeper, because all commits pause anyway. What matters is that each safekeeper is expected to come back, with
+ * its disk and with `restore`. Safekeepers that no timeline depends on are not restarted. A pure function.
  */
 export function planRestartOfAll(view: GateView): RestartOfAll {
   const ids = neededIds(view);
@@ -48,8 +48,8 @@ function ofCluster({ status, spec }: GateView, pods: readonly Pod[]): Blocker[] 
       passing('PodMissing', 'the pod of a safekeeper is missing, and the operator has never seen that safekeeper'),
     ];
   if (status.maintenance === undefined) return [passing('Needed', 'the operator has not read the timelines')];
-  // Wait for migrations. If a safekeeper is away when it should give up a timeline, the storage controller deletes its
-  // replica later, and with it the timeline's WAL in remote storage.
+  // Wait until all migrations have ended. If a safekeeper is down when a migration takes a timeline away from it, the storage controller
+  // deletes that replica later, and that deletion also removes the timeline's WAL from remote storage.
   const mayMigrate =
     spec.storageController !== undefined &&
     status.replacements?.some(({ copied, timelines }) => copied < timelines) === true;

@@ -4,8 +4,8 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 /** A pod that the operator wants to evict or delete. */
 export interface Restart {
   /**
-   * A pod is normally evicted, so that the budget or the webhook keeps the restart from coinciding with a drain. A pod
-   * that no quorum counts on is deleted instead.
+   * A pod is normally evicted, so that the PodDisruptionBudget or our webhook can keep a drain from taking a second pod at the same time.
+   * `Delete` bypasses the budget, and is used for example for a pod that no quorum counts on.
    */
   readonly kind: 'Evict' | 'Delete';
   /** Why the pod is restarted: `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */

@@ -36,8 +36,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
   const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
     pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
-  // Delete a broken outdated pod first, because the update may repair it. The workload's controller would never reach
-  // that pod, because the rollout guard keeps it from deleting the pods before it.
+  // Delete a broken outdated pod first, because the new template may repair it. The workload's controller would never get to that pod: it
+  // deletes pods in a fixed order, and our admission policy for rollouts refuses the deletion of the healthy pods that come first.
   const broken = outdated.find(
     (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
   );
@@ -50,8 +50,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
     });
   const pod = outdated.find(isReady);
   if (pod === undefined) return undefined;
-  // Delete the pod instead of evicting it if somebody else's PodDisruptionBudget would refuse the eviction. The
-  // workload's own controller ignores budgets too, so they must not stop its rollout.
+  // If somebody else's PodDisruptionBudget would refuse the eviction, delete the pod instead. In a rollout without the operator, the
+  // workload's controller would ignore that budget too.
   const kind = refusingBudget(view, pod) === undefined ? 'Evict' : 'Delete';
   return gated(view, { kind, cause: 'Rollout', purpose: 'Rollout', pod, heldBy: whyNoTurn(view) });
 }
@@ -66,8 +66,8 @@ export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | und
 }
 
 /**
- * Why a rollout may not replace a healthy pod now. It has to meet all conditions of a drain, and the pod that it
- * replaced last must be healthy again.
+ * Why a rollout may not replace a healthy pod now. A rollout needs everything that a drain needs, and in addition the pod that it replaced
+ * last must be healthy again.
  */
 export function whyNoTurn(view: RolloutView): string | undefined {
   const pods = podsInUse(view);

@@ -11,11 +11,11 @@ export type RolloutState =
   | 'OnDelete'
   /** The workload's controller has not processed the last change yet. */
   | 'Pending'
-  /** The pod is being scaled away, or has no StatefulSet or Deployment. */
+  /** The pod is being removed because its workload was scaled down, or the pod has no StatefulSet or Deployment. */
   | 'Released'
   /**
-   * In a rollout, the pod's Deployment starts a second pod beside it. That happens even with `maxSurge: 0`, while the
-   * guard refuses to delete the old pod.
+   * In a rollout, the pod's Deployment would start a second pod while this one still runs. Even `maxSurge: 0` does not prevent that while
+   * our admission policy refuses the deletion of the old pod.
    */
   | 'Surging'
   /**
@@ -86,8 +86,9 @@ export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replica
 }
 
 /**
- * Whether the pod gets the label by which the rollout guard protects it from its controller. If `guardRollouts` is
- * turned off, outdated pods keep the label, because their controllers would otherwise delete them all at once.
+ * Whether the pod gets the label `guarded`, which keeps the pod's StatefulSet or ReplicaSet from deleting it in a rollout. If
+ * `guardRollouts` is turned off during a rollout, outdated pods keep the label, because their controllers would otherwise delete them all
+ * at once.
  */
 export function needsGuard(view: ClusterView, pod: Pod, state: RolloutState | undefined): boolean {
   if (state === undefined) return isLabelled(view, pod, 'guarded');

@@ -13,7 +13,7 @@ import type { Objection } from './blocker.ts';
 // Rules of the gate (gate.ts): after a restart, would the new pod get a node, and start there?
 
 interface Obstacle extends Objection {
-  /** False if the new pod may still find another node or volume. */
+  /** True if the new pod is sure not to start. False if it may still find another node or volume. */
   readonly isCertain: boolean;
 }
 
@@ -22,8 +22,8 @@ const KEEP_VOLUME: Advice = {
 };
 
 /**
- * What would keep the new pod from starting; undefined while the pod's {@link Site} has not been read. A pod without a
- * node has no obstacles, because it is not running anyway.
+ * What would keep the pod's replacement from starting. Undefined until the pod's node and volumes ({@link Site}) have been read. The list
+ * is empty for a pod that is not scheduled, because deleting such a pod stops nothing.
  */
 export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
   if (pod.spec.nodeName === undefined) return [];
@@ -123,8 +123,8 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
 }
 
 /**
- * Whether the data is tied to the node. That includes a `hostPath`, although the scheduler would move the pod away from
- * it.
+ * Whether the safekeeper's data exists only on the pod's node. That is also true of a `hostPath` volume, although the scheduler does not
+ * keep the pod on that node.
  */
 function hasLocalData({ identities }: SuccessorView, pod: Pod, { volumes, nodes }: Site): boolean {
   const layout = layoutOf(pod, identities);

@@ -9,8 +9,8 @@ import type { Owners } from '../pods/workloads.ts';
 import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
 
-// Rules of the gate: would the new pod be created, and have a working `restore`? The operator knows that from its dry
-// runs, and commands know it from the operator's findings.
+// Rules of the gate: would the new pod be created, and have a working `restore`? In the operator the answer comes from its dry runs. In
+// commands such as `repair` it comes from the findings in the cluster's status.
 
 export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
 
@@ -21,7 +21,8 @@ export interface SuccessorView extends ClusterView {
   readonly sites?: ReadonlyMap<string, Site> | undefined;
   readonly registration?: { readonly problem: string | undefined } | undefined;
   /**
-   * The cluster's findings, except those in `acceptedFindings`. Set only if they are newer than those in the status.
+   * The cluster's findings, except those in `acceptedFindings`. Set if the caller has just computed them; otherwise the findings in the
+   * status are used.
    */
   readonly findings?: readonly Doubt[];
 }
@@ -74,9 +75,8 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
 }
 
 /**
- * Holds a restart back until a dry run of the new pod has ended. The dry run's result does not matter here, so restarts
- * go on even if the operator may not send dry runs. That permission is missing if only the operator's image was
- * upgraded.
+ * Holds a restart back until the operator has attempted a dry run of the new pod. The result of the attempt does not matter here. So
+ * restarts also go on if the operator lacks the permission for dry runs, as it does after an upgrade of only its image.
  */
 export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

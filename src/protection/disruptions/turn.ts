@@ -4,12 +4,12 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 
-// The *turn* is a lock that lets one pod stop at a time. It is stored in a pod's annotation. The operator, its webhook
-// and `repair` all take the turn before they remove a pod, because until the deletion nothing else shows that a pod is
-// about to stop.
+// The *turn* is a lock that lets only one pod be stopped at a time. It is stored in a pod's annotation. The operator, its webhook and
+// `repair` each take the lock before they remove a pod. Without it they could not see that one of the others is about to remove another
+// pod.
 
 /**
- * How long the lock stays valid. It has to outlast the pod's deletion, which other admission webhooks may delay for
+ * How long the lock stays valid. It must last until the pod's deletion is accepted, and other admission webhooks can delay a deletion by
  * this long.
  */
 const TURN_MS = 30_000;

@@ -163,8 +163,8 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
 }
 
 /**
- * Reports safekeepers that have no pod or do not respond. Otherwise a pod's findings would vanish with the pod, and the
- * cluster would look protected. Besides, a refill needs responses from its peers.
+ * Reports safekeepers that have no pod or do not respond. Without this check the cluster would look protected when a pod with findings
+ * disappears. Also, a pod can refill its disk only if the other safekeepers respond.
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
@@ -217,7 +217,8 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const proofs = pods.flatMap((pod) => restoreReport(pod)?.proof ?? []);
   const problem = proofs.find(({ streamProblem }) => streamProblem !== undefined)?.streamProblem;
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
-  // No finding if `restore` can stream the WAL, because a stream has no limit on segments.
+  // Report nothing if `restore` can stream the WAL from another safekeeper, because the limit on the number of segments does not apply to
+  // streaming.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but one safekeeper can copy at most ${limits.snapshotSegmentCountMax} from another.`;
   const lead = 'Give the safekeepers --remote-storage, or';
@@ -304,8 +305,8 @@ function spreadOrAccept(evidence: Evidence, reason: string): Advice {
 }
 
 /**
- * Finds a node or zone with a majority of some timeline's members. If the members are not known, any two safekeepers
- * may be two of a timeline's three.
+ * Finds a node or zone that hosts a majority of some timeline's members. If the members are not known, any two safekeepers in one place
+ * count as a majority, because they may be two of a timeline's three members.
  */
 function findMajority(evidence: Evidence, placeOf: (pod: Pod) => string | undefined) {
   const sets = memberSetsOf(evidence);

@@ -18,7 +18,7 @@ import { namePods, type Pod } from '../pods/pod.ts';
 import { storeMessage } from '../../api/command.ts';
 
 /**
- * The reasons of findings, sorted so that causes come before their effects. docs/guides/protection.md explains each.
+ * The reasons of findings, sorted so that a problem comes before the problems that it can cause. docs/guides/protection.md explains each.
  */
 export const FINDING_REASONS = [
   'NoPods',
@@ -55,7 +55,10 @@ export const FINDING_REASONS = [
 
 type Named = Pick<ClusterView, 'name' | 'namespace'>;
 
-/** Why a lost disk might not be healed. Only `check` finds the last three reasons. */
+/**
+ * A reason why a lost disk might not be healed. `InvalidSpec`, `NoOperator` and `NoCluster` are reported only by `check`, never by the
+ * operator.
+ */
 export interface Finding extends Alarm {
   readonly reason: (typeof FINDING_REASONS)[number] | 'InvalidSpec' | 'NoOperator' | 'NoCluster';
 }
@@ -73,7 +76,7 @@ export function restartOne(view: GateView, text: string, pods = view.pods): Advi
   return adviseRestart(view, pods, text);
 }
 
-/** Changes `spec.protection`. */
+/** The command that changes these fields of `spec.protection`. */
 export function setting(protection: object): Action {
   return { kind: 'SetCluster', spec: { protection } };
 }

@@ -34,7 +34,7 @@ export function checkNextPods(evidence: Evidence): Finding[] {
 }
 
 /**
- * Whether the safekeepers need `restore`. With membership generations they do not: an empty safekeeper does no harm,
+ * Whether the safekeepers need `restore`. They do not if all timelines have membership generations: an empty safekeeper then does no harm,
  * and the operator restores its replicas.
  */
 function needsRestore({ surveys }: Evidence): 'NoGenerations' | 'Unknown' | 'No' {
@@ -270,7 +270,10 @@ export function pullSecretMissing(evidence: Evidence, name: string): Finding {
   );
 }
 
-/** Checks the current NetworkPolicies. A successful start is not enough, because a policy may have been added since. */
+/**
+ * Checks that no NetworkPolicy blocks the operator or `restore`. That `restore` reached its peers at the last start is no proof, because a
+ * policy may have been added since.
+ */
 function checkNetwork(evidence: Evidence): Finding[] {
   const { networkPolicies = [], pods, namespace, status, operator, spec } = evidence;
   if (spec.source.kind !== 'pods') return [];
@@ -301,8 +304,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. The others are ignored, because their `restore` cannot run again to update its
- * report. An old problem in that report would block the new volume that ends the outage.
+ * The pods that are not on a dead node. Pods on a dead node are ignored, because their `restore` cannot run again to update its report. A
+ * problem in such an old report would for ever keep the safekeeper from getting a new volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =

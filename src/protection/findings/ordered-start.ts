@@ -6,11 +6,11 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
- * Reports `restore` containers from before 0.2.0 in an OrderedReady StatefulSet. They do not know the roster's
- * `startsLater`, and would wait for pods that are created only after them.
+ * Reports `restore` containers from before 0.2.0 in an OrderedReady StatefulSet. They do not know the roster's field `startsLater`, so they
+ * would wait for pods that the StatefulSet creates only after their own pod is ready.
  *
- * Marking those peers as spares in the roster is no way around that. Release 0.1.0 would then start on an empty disk
- * without seals, and the operator cannot tell 0.1.0 from 0.1.1 by the container's report.
+ * The operator cannot avoid that wait by marking the later pods as spares in the roster. `restore` of release 0.1.0 would then let the
+ * safekeeper start on an empty disk without seals, and a container's report does not show whether it is of 0.1.0 or 0.1.1.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

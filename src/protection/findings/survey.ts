@@ -11,10 +11,11 @@ export interface Survey {
   readonly timelines?: {
     readonly count: number;
     readonly lacksGenerations: boolean;
-    /** The timeline with the most segments that a copy needs. */
+    /** The timeline for which a copy would have to transfer the most WAL segments. */
     readonly longest: { readonly name: string; readonly segments: number };
     /**
-     * The first timeline that only `restore` could bring back, and whose Postgres version `restore` does not support.
+     * The first timeline that could not be restored: it has no membership generations, so it needs `restore`, but `restore` cannot read the
+     * WAL of its Postgres version.
      */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };

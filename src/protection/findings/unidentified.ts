@@ -12,8 +12,8 @@ const DOWN_MS_MIN = 2 * 60_000;
 const PODS_SHOWN = 3;
 
 /**
- * Reports pods that are down and have never told their id, perhaps because their node died before the operator was
- * installed. Without an id no outage is tracked, and the pod gets no new disk.
+ * Reports pods that are down and whose safekeeper id the operator never learned, perhaps because their node died before the operator was
+ * installed. Without the id the operator does not track the pod's outage, and gives it no new volume.
  */
 export function checkUnidentified(evidence: Evidence): Finding[] {
   const { pods, identities, nowMs, status } = evidence;

@@ -25,9 +25,12 @@ export interface PolicyPlace {
 
 const GROUP = 'admissionregistration.k8s.io';
 const PLURAL = 'mutatingadmissionpolicies';
-/** The API versions of mutating policies. `v1` exists since Kubernetes 1.36, and the others need a feature gate. */
+/** The API versions of mutating policies. `v1` exists since Kubernetes 1.36, and the earlier versions need a feature gate. */
 const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
-/** The policy's size limit, a third of etcd's. It is enough for about a hundred safekeepers in sets of three. */
+/**
+ * The most bytes that the admission policy may have: a third of etcd's limit for one object. That is enough for about a hundred
+ * safekeepers, in clusters of three.
+ */
 const POLICY_BYTES_MAX = 512 * 1024;
 /** The first line of each expression, which names its cluster and safekeeper. */
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
@@ -44,7 +47,9 @@ export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal
   return undefined;
 }
 
-/** Replaces the cluster's part of the policy. */
+/**
+ * Writes this cluster's expressions into the admission policy, which all clusters share. The other clusters' expressions stay as they are.
+ */
 export async function writePolicy(
   client: Client,
   { version, owner }: PolicyPlace,
@@ -101,8 +106,8 @@ function specOf(expressions: readonly string[]): object {
       },
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
     },
-    // Ignore errors of this policy, because it sees all pods of these namespaces and must not block unrelated ones. If
-    // it fails on a safekeeper's pod, the webhook's failure policy decides.
+    // Tell the API server to ignore errors in this policy, because the policy is applied to all pods of these namespaces and must not block
+    // unrelated ones. If the policy fails on a safekeeper's pod, the pod depends on the webhook and its `failurePolicy`.
     failurePolicy: 'Ignore',
     reinvocationPolicy: 'Never',
     mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),

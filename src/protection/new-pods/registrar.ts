@@ -36,7 +36,10 @@ export type Registrations = Readonly<Partial<Record<Route, Registration | undefi
  */
 const POLICY_RECHECK_MS = 60 * 60_000;
 
-/** Tells the API server what to do with one cluster's pods: when to call the webhook, and what to add without it. */
+/**
+ * Configures how the API server treats one cluster's pods: which requests it sends to our webhook, and what the admission policy adds to a
+ * new pod without calling the webhook.
+ */
 export class Registrar {
   private readonly options: RegistrarOptions;
   private readonly watches: Watches;
@@ -57,8 +60,8 @@ export class Registrar {
   }
 
   /**
-   * The object that should own the cluster's PodDisruptionBudget. It is read again whenever the budget has been deleted
-   * or created, because the cause may be that the previous owner was deleted.
+   * The object that should own the cluster's PodDisruptionBudget. The owner is looked up again whenever the budget was deleted or created,
+   * because the budget may have vanished together with its previous owner.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;
@@ -104,8 +107,8 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // Check the policy again whenever the results of the dry runs change. They change if somebody has deleted the
-      // policy.
+      // Compare the admission policy with what it should be whenever the results of the dry runs change. That is how the operator notices
+      // that somebody has deleted the policy.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),
@@ -119,15 +122,15 @@ export class Registrar {
   }
 }
 
-/** Removes all that the API server was told about a cluster that is gone. */
+/** Removes a deleted cluster's entries from the admission policy and from the webhook's configuration. */
 export async function unregister(
   client: KubeClient,
   webhook: WebhookEndpoint,
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Remove the admission policy before the webhook's entries. If this is interrupted, those entries are the only sign
-  // from which the next operator learns that something is left to remove.
+  // Clean up the admission policy first, and the webhook's configuration last. If the operator crashes in between, the next operator finds
+  // the cluster's entries in the webhook's configuration, and finishes the cleanup. It does not look for leftovers in the policy.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

@@ -18,8 +18,8 @@ import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '
 // webhook would add. The API server evaluates them itself, so they work while no operator runs.
 
 /**
- * The policy's expression for each safekeeper id. The value `Keep` means that the safekeeper has no pod now, as in a
- * shutdown, so the expression for its last pod stays.
+ * The admission policy's expression for each safekeeper id. The value `Keep` means that the expression which is already in the policy
+ * stays, for example because the safekeeper has no pod during a shutdown.
  */
 export type StandingInjections = ReadonlyMap<number, string>;
 
@@ -99,8 +99,9 @@ function isSuccessorOf(pod: Pod): string {
 }
 
 /**
- * CEL conditions that hold if the new pod still has the same layout. The template may change while no operator runs,
- * and `restore` must not then refill the wrong directory, or run as the wrong user.
+ * CEL conditions that hold if the new pod has the same command, data directory, volume and user as the pod for which the expression was
+ * built. The pod template may change while no operator runs, and `restore` must then not refill the wrong directory, or run as the wrong
+ * user.
  */
 function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: Layout, restore: Container): string[] {
   const isOfDirectory = (value = '') =>

@@ -195,8 +195,9 @@ export class DeadNodes {
   }
 
   /**
-   * Plans the step again on the newest facts, just before it is taken. The decision must be stored in the status by
-   * then, so that two operators agree on it and the webhook knows it.
+   * Plans the step again with freshly read facts, just before it is carried out. The step is dropped unless the decision for a new volume
+   * is already stored in the status. Storing it first ensures that the webhook, and any other instance of the operator, act on the same
+   * decision.
    */
   private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
     const { client } = this.options;
@@ -247,7 +248,8 @@ export class DeadNodes {
   }
 
   /**
-   * Updates the list of retained volumes. A volume is listed from the deletion of its claim until somebody deletes it.
+   * Updates the list of old volumes that were kept after a replacement. A volume is added when its claim has been deleted, and removed when
+   * somebody deletes the volume.
    */
   private async readRetained({ signal }: Round, before: readonly RetainedVolume[], facts: DiskFacts | undefined) {
     const added = facts === undefined || hasOldVolume(facts) ? undefined : facts.decided?.volume;
@@ -298,7 +300,7 @@ function nextOutage(view: ClusterView, outages: readonly Outage[], decided: NewD
   return open.find(({ state }) => state !== 'Cordoned') ?? open[0];
 }
 
-/** The outcome that the status has stored. */
+/** Reads the result of the previous reconcile from the cluster's status. */
 function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutcome {
   return {
     protection: { outages: protection?.outages, retainedVolumes: protection?.retainedVolumes },

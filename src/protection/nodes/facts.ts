@@ -24,7 +24,7 @@ const STORAGE_CLASSES: ResourceType<StorageClass> = {
   kind: 'StorageClass',
   namespaced: false,
 };
-/** In a large Kubernetes only this many nodes are considered for the new pod, because the pods of each must be read. */
+/** At most this many nodes are considered for the new pod, because the operator has to list the pods of each such node. */
 const CANDIDATES_MAX = 50;
 const READ_CONCURRENCY = 8;
 const AUTOSCALER_STATUS = { namespace: 'kube-system', name: 'cluster-autoscaler-status' };
@@ -35,7 +35,9 @@ export interface Surroundings {
   readonly nodes: readonly Node[];
   readonly volumes: readonly PersistentVolume[];
   readonly classes: readonly StorageClass[];
-  /** The pod that the workload would create now, if the safekeeper has one. */
+  /**
+   * The pod that the safekeeper's workload would create now. Undefined if the safekeeper has no pod, because its workload is then unknown.
+   */
   readonly next: Pod | undefined;
   /** How many pods the safekeeper's workload wants. */
   readonly podCount?: number | undefined;
@@ -56,7 +58,7 @@ export interface Surroundings {
 
 /** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
-  /** The cluster's view. Its pods must have been read before `claim`. */
+  /** The cluster and its pods. The caller must read the pods before it reads `claim`. */
   readonly view: ClusterView;
   readonly id: number;
   readonly claim: Claim | undefined;
@@ -67,8 +69,8 @@ export interface DiskFacts extends Surroundings {
   /** Why the safekeeper's next pod would not be created with a working `restore`, as far as the caller can tell. */
   readonly successorProblem: string | undefined;
   /**
-   * The limits that apply when the operator decides. Absent for a person's command, which does not wait for the node,
-   * and may accept a majority on one node.
+   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`: that command does
+   * not wait for the node to return, and may put a majority of the safekeepers on one node if the spec accepts that.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** Set if a person gives the disk up, although timelines need it. */
@@ -79,8 +81,8 @@ export interface DiskFacts extends Surroundings {
 type Reader = Pick<KubeClient, 'get' | 'list'>;
 
 /**
- * The safekeeper's pods, the scheduled one first. There may be two, because a Deployment creates the next while the
- * last one is still there.
+ * The safekeeper's pods, the scheduled one first. There may be two, because a Deployment creates a new pod while the old pod is still
+ * terminating.
  */
 export function podsOf(view: ClusterView, id: number): Pod[] {
   const isWaiting = ({ spec }: Pod) => Number(spec.nodeName === undefined);
@@ -193,7 +195,7 @@ async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: Ab
   return typeof status === 'object' ? 'ClusterAutoscaler' : undefined;
 }
 
-/** The pods on a node. Empty if the operator may read only one namespace, so that the usage by others is unknown. */
+/** The pods on a node. Empty if the operator may read only one namespace; it then does not know how much of the node other pods use. */
 async function podsOn(client: Reader, { metadata }: Node, signal: AbortSignal): Promise<readonly Pod[]> {
   const selection = { fieldSelector: `spec.nodeName=${metadata.name}` };
   return (await unlessForbidden(client.list(PODS, selection, undefined, signal)))?.items ?? [];

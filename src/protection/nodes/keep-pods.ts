@@ -9,9 +9,9 @@ import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import { claimNameOf, readDisk } from './facts.ts';
 
-// Kubernetes evicts the pods of a node that has been down for five minutes, by the taints below. But an `OrderedReady`
-// StatefulSet creates an evicted pod again only when all earlier pods are ready. So if two nodes are down and one
-// returns, its intact safekeeper might not start. This file prevents such evictions.
+// When a node is down, Kubernetes gives it one of the taints below, and evicts its pods five minutes later. But an `OrderedReady`
+// StatefulSet creates an evicted pod again only when all earlier pods are ready. So if two nodes are down and one returns, its intact
+// safekeeper might not start. This file prevents such evictions.
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 
@@ -66,7 +66,7 @@ export class PodKeeper {
     ];
     const patch = { metadata: { resourceVersion: metadata.resourceVersion }, spec: { tolerations } };
     await this.client.mergePatch(PODS, metadata, patch, signal).catch((error: unknown) => {
-      // Ignore a conflict: the other change triggers another reconcile.
+      // Ignore that the pod was changed or deleted in the meantime, because that event triggers another reconcile.
       if (!(error instanceof KubeApiError && [404, 409].includes(error.code))) throw error;
     });
   }

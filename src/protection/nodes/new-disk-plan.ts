@@ -15,7 +15,7 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 // Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). Each step follows from the
 // stored decision and the current objects, so the operator or a command can continue after a crash.
 
-/** Why a safekeeper gets no new volume. `reason` is set where callers treat the objection specially. */
+/** Why a safekeeper gets no new volume. `why` is the message. `reason` is set only for the objections that callers need to recognize. */
 interface Objection {
   readonly why: string;
   readonly reason?: 'NotSilent' | 'Indispensable' | 'MajorityOnOneNode' | 'MajorityInOneZone' | undefined;
@@ -147,8 +147,8 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 }
 
 /**
- * Why the replacement has to wait: another safekeeper's new pod has no node yet. A new pod avoids only the nodes that
- * its peers are on when it is created, so both could end up on the same node.
+ * Why the replacement has to wait: another safekeeper has just got a new volume, and its new pod is not scheduled yet. A new pod avoids
+ * only the nodes that other safekeepers are on when it is created, so the two new pods could end up on the same node.
  */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
@@ -165,7 +165,8 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // The first two checks do not depend on the gate, so they also apply while the safekeeper has no pod.
+  // `whyIndispensable` and `successorProblem` are checked here as well as in gate.ts, because the gate can be asked only about an existing
+  // pod, and the safekeeper may have none.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(successorProblem) ??
@@ -189,8 +190,8 @@ function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefin
 }
 
 /**
- * Why the old process may still run. Only a kubelet can confirm that it has ended; a Node's state or deletion is only a
- * sign.
+ * Why the safekeeper's old process may still be running. Only the node's kubelet can confirm that the process has ended. That the Node is
+ * NotReady or deleted does not prove it.
  */
 function whyAlive(facts: DiskFacts): Objection | undefined {
   const { view, id, outage } = facts;
@@ -245,10 +246,10 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether a node upgrade is waiting for this safekeeper. A single drained node may just be in maintenance, and take its
- * pod back. But if another safekeeper's node is cordoned too, that drain waits for this safekeeper, and after a timeout
- * may remove the other pod despite the budget. Maintenance may cordon two nodes as well, so an upgrade is assumed only
- * if there is a new node, or an autoscaler that can add one.
+ * Whether an upgrade of the nodes is waiting for this safekeeper, whose node was drained. One drained node alone may just be in
+ * maintenance, and get its pod back. But if another safekeeper's node is cordoned too, the drain of that node waits until this safekeeper
+ * runs again, and after a timeout may remove the other pod despite the PodDisruptionBudget. Maintenance may also cordon two nodes, so an
+ * upgrade is assumed only if there is a new node, or an autoscaler that can add one.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -260,8 +261,8 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk, because a replaced or wiped machine has registered under its old name.
- * False if the node returned only after the decision for a new volume, which cancels that decision.
+ * Whether the node is back without the disk, because a replaced or wiped machine has registered under its old name. False if the node
+ * returned after the decision for a new volume was made; such a return cancels the decision.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;
@@ -343,8 +344,8 @@ function emptyLike({ metadata, spec }: Claim): Pick<Claim, 'metadata' | 'spec'> 
     Object.entries(metadata.annotations ?? {}).filter(([key]) => !BINDING_ANNOTATION.test(key)),
   );
   const { volumeName: _volume, dataSource: _source, dataSourceRef: _reference, ...request } = spec;
-  // Drop the old pod as an owner, or the new claim would be deleted with it. Clear `blockOwnerDeletion`, which needs a
-  // permission for the owner.
+  // Do not make the old pod an owner of the new claim, or Kubernetes would delete the claim with that pod. For other owners, clear
+  // `blockOwnerDeletion`, because setting it requires a permission on the owner.
   const owners = ownerReferences
     .filter(({ kind }) => kind !== 'Pod')
     .map((owner) => ({ ...owner, blockOwnerDeletion: false }));

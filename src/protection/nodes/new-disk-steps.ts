@@ -31,8 +31,8 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // The preconditions keep the claim from being deleted if it was bound meanwhile, because that volume would not
-        // be retained.
+        // The preconditions make the deletion fail if the claim was bound to a volume since it was read. That volume has not been set to
+        // `Retain`, so it could be deleted with the claim.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }

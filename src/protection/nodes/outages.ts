@@ -16,7 +16,7 @@ import { unlessForbidden } from '../api-calls.ts';
 
 export interface OutagesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'get' | 'list'>;
-  /** Ends the probes. */
+  /** Aborts the running probes for signs of life. */
   readonly stop: AbortSignal;
 }
 
@@ -82,8 +82,8 @@ export class Outages {
   }
 
   /**
-   * Fills in the node of a safekeeper's last known place. The node is missing if the pod never got an address. For a
-   * pod that is not scheduled, the node of its local volume is used.
+   * Adds the node to the stored location of a safekeeper, which lacks it if the pod never got an IP address. If the pod cannot be
+   * scheduled, the node of its local volume is used.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
@@ -187,8 +187,8 @@ function whileDown(
 }
 
 /**
- * The outage of a safekeeper whose node is up; undefined if it has none. A node may have come back without its disk,
- * even if the operator never saw it down.
+ * The outage of a safekeeper that is not serving although its node is up; undefined if there is none. The typical cause is a node that has
+ * come back without its disk, perhaps without the operator ever seeing it down.
  */
 function whileUp(
   { safekeeper, node }: Place,
@@ -203,8 +203,8 @@ function whileUp(
   }
   const { state, since, backSince = formatTimestamp(nowMs) } = before;
   const backMs = Date.parse(backSince);
-  // Do not trust the pod's status right after the node is back, because at first it is still the one from before the
-  // outage.
+  // Do not trust the pod's status right after the node is back, because the status still dates from before the outage until the kubelet
+  // updates it.
   const isOver = nowMs - backMs >= POD_STATUS_LAG_MS && pods.some((pod) => hasMounted(pod, backMs));
   return isOver ? undefined : { safekeeper, node, state, since, backSince };
 }

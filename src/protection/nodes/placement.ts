@@ -73,9 +73,10 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the claim may be deleted before a fitting node exists. That is needed with an autoscaler, which adds no node
- * for a pod whose claim ties it to the old one. Without a sign of an autoscaler, it is better to keep a disk that may
- * return. And a person who accepts `MajorityOnOneNode` wants an existing node to be used.
+ * Whether the old claim may be deleted although no node fits the new pod yet. With an autoscaler that is necessary, because it adds no node
+ * for a pod whose claim ties the pod to the old node. Without an autoscaler the old claim is kept, since its disk may return, unless the
+ * old node is known to be gone. The answer is also no if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node
+ * to be used.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -95,8 +96,9 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Uses a topology spread constraint instead of node names where the effect is the same, because Karpenter ignores a pod
- * that names nodes. The effect can differ because the constraint only counts safekeepers that have pods.
+ * Keeps the new pod off the other safekeepers' nodes by a topology spread constraint instead of by node names, because Karpenter adds no
+ * node for a pod whose affinity names nodes. This is done only if both ways exclude the same nodes. They may not, because the constraint
+ * does not see a safekeeper that has no pod.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const { view, id, nodes } = facts;
@@ -150,7 +152,8 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
     return other === id || node === undefined ? [] : { id: other, zone: zoneOfNode(node) };
   });
   const sets = memberSetsOf(view).filter((members) => members.includes(id));
-  // Where the members are not known, any two safekeepers may be two of a timeline's three.
+  // Whether one more safekeeper in this zone would put a majority of some timeline's members there. If the members are not known, any two
+  // safekeepers count as a majority.
   const tipsOver = (zone: string) => {
     const there = others.filter((each) => each.zone === zone).map((each) => each.id);
     const countIn = (members: readonly number[]) => members.filter((each) => there.includes(each)).length;
@@ -177,8 +180,8 @@ function nodesOfOthers({ view, id }: DiskFacts): string[] {
 }
 
 /**
- * The nodes of safekeepers that have a volume but no pod. Under `OrderedReady`, one may have had no pod since the
- * operator was installed.
+ * The nodes of other safekeepers that have a volume but no pod. The operator may never have seen such a safekeeper, if an `OrderedReady`
+ * StatefulSet has held its pod back since before the operator was installed.
  */
 function nodesOfIdleSiblings({ view, volumes, nodes }: DiskFacts, { metadata }: Claim): string[] {
   const stemOf = (name: string) => name.replace(/-\d+$/, '');

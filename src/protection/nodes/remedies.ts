@@ -16,7 +16,7 @@ import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
 import { whyCommandDoubts } from './successor-problem.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// What a person should do about an outage. `repair --new-disk` is advised only where its own plan would not refuse.
+// Chooses the advice for a person whose safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
 
 /**
  * What is known about one outage. Fields that the operator may not read are undefined. Without `replaceVolumesAfter` it
@@ -37,7 +37,7 @@ interface Others {
   readonly rebooting: readonly number[];
 }
 
-/** Time for a pod to be scheduled, and for a compute to find a safekeeper that is back. */
+/** How long it may take until a new pod is scheduled, or until a compute has reconnected to a safekeeper that is back. */
 const SETTLING_MS = 60_000;
 
 /**
@@ -96,8 +96,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
-  // A missing claim is no reason to refuse if an interrupted run of the command has deleted it: the command continues
-  // there.
+  // If the claim is missing because an interrupted `repair --new-disk` has deleted it, the command would not refuse. It would continue with
+  // the remaining steps.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
   const doubt = doubtAboutSuccessor(view);
@@ -110,8 +110,8 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
 }
 
 /**
- * Whether waiting cannot end the outage: no absent safekeeper may get a new disk, because timelines need its old one
- * until a dead node returns.
+ * Whether the outages are deadlocked: every safekeeper that is down would need a new disk, but none may get one, because the timelines need
+ * the old disks. Only the return of a dead node, or a person who gives a disk up, ends that.
  */
 function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
@@ -191,8 +191,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether an outage in the state `Unknown` is probably just a restart. If the operator may not read Nodes, it
- * recognizes a dead node only by the scheduler's message about the pod.
+ * Whether the pod is probably just restarting, although its node's state is `Unknown`. That is the state if the operator may not read
+ * Nodes. It then assumes a dead node only if the scheduler reports that the pod waits for the node of its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

@@ -15,9 +15,9 @@ const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Looks for a sign that a safekeeper still runs. The operator may be cut off from that safekeeper, so it also asks the
- * peers. They hear of it through the storage broker, and `peer_horizon_lsn` advances only when every member
- * acknowledges WAL.
+ * Looks for a sign that a safekeeper still runs. The operator may be cut off from that safekeeper, so it also asks the peers. The peers
+ * show two signs: they receive the safekeeper's messages through the storage broker, and their `peer_horizon_lsn` advances, which happens
+ * only while every member acknowledges WAL.
  */
 export async function listenFor(
   { id, url, turn }: { readonly id: number; readonly url: string | undefined; readonly turn: number },
@@ -60,8 +60,9 @@ export async function listenFor(
 }
 
 /**
- * Looks for a sign of life at the safekeeper's old address. Any response counts, unless it names another safekeeper id.
- * Even a certificate error counts, because a certificate for a host name fails at an IP address.
+ * Looks for a sign of life at the safekeeper's old address. Any response counts, unless it names another safekeeper id. Even a certificate
+ * error counts as a response: the request goes to an IP address, so a live safekeeper whose certificate has only its host name causes that
+ * error.
  */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);

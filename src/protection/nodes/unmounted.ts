@@ -3,7 +3,7 @@ import { isReady, isTerminating, type Pod, readinessChangedAtMs } from '../pods/
 // Infers that a pod's volume cannot be mounted, which a pod's status does not say. The sign is that no container
 // starts, because the kubelet mounts all volumes first.
 
-/** A kubelet gives up its first attempt to mount after this time. */
+/** How long a kubelet waits for a pod's volumes to be mounted, before it reports the first failure. */
 export const MOUNT_TIMEOUT_MS = 2 * 60_000;
 
 const BEFORE_ANY_ATTEMPT: ReadonlySet<string | undefined> = new Set([

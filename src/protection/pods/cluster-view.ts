@@ -9,7 +9,7 @@ import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
 import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 
-/** What all decisions about a cluster's pods are based on. */
+/** A cluster's spec, status and pods. All decisions about the pods are based on this. */
 export interface ClusterView {
   readonly name: string;
   readonly namespace: string;
@@ -24,8 +24,8 @@ export interface ClusterView {
 }
 
 /**
- * The id of the pod's safekeeper: the one that it has reported, or else the one that it is expected to report. The
- * result is cached, because each roster needs it for all pods.
+ * The id of the pod's safekeeper. It is the id that the safekeeper has reported, or, if it has not responded yet, the id derived from the
+ * pod's command line, claim or name. The result is cached, because each pod's roster needs the ids of all pods.
  */
 export const idOf = remembered(
   (view: ClusterView, pod: Pod) => entryOf(view, pod)?.id ?? identify(pod, view.identities),
@@ -58,8 +58,8 @@ export function neededIds(view: ClusterView): number[] {
     const isGone = isReplaced(view, id) || view.status.maintenance?.gone?.includes(id) === true;
     return !(isGone && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
-  // Add the successors from `spec.replace` explicitly, because one that has never responded is in neither of the other
-  // lists.
+  // Add the successors from `spec.replace` explicitly. A successor that has never responded is neither in `identities` nor in
+  // `status.safekeepers`.
   const successors = [...view.spec.replace.values()].map(Number);
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
@@ -107,7 +107,7 @@ export function isNewCluster(view: ClusterView): boolean {
   );
 }
 
-/** The sets of safekeepers that keep timelines without a membership configuration, as far as they are known. */
+/** The known sets of members, such as {1, 2, 3}, of the timelines that have no membership configuration. */
 export function memberSetsOf(view: ClusterView): number[][] {
   const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>
     isConfigured === true || members.length === 0 || membersWhenWhole.length === 0

@@ -60,8 +60,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Take a pod name or claim away from a stopped safekeeper only if a running safekeeper has newly begun to use it.
-    // If two safekeepers have always shared it, both keep it, so that it identifies neither.
+    // Take a pod name or claim away from a stopped safekeeper only if a running safekeeper has newly begun to use it. If the two have
+    // always shared the name or claim, both keep it, and `identify` then does not conclude an id from it.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -77,9 +77,8 @@ export function learnIdentities(
 }
 
 /**
- * Shortens the lists of losses that a person has accepted, because the API server refuses a status that is too large.
- * Each safekeeper gets an equal share of the space. The decisions that are left out are carried out by further
- * restarts.
+ * Shortens each safekeeper's `acceptedLosses`, because the API server refuses a status that is too large. Each safekeeper gets an equal
+ * share of the space. A decision that does not fit now is passed to `restore` at a later restart of the pod.
  */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
@@ -106,8 +105,8 @@ function withStated(identity: Identity, pod: Pod | undefined): Identity {
 }
 
 /**
- * Removes accepted losses whose decision is no longer in force. Otherwise a safekeeper that was down could apply an old
- * decision to a later loss when its pod starts.
+ * Removes the entries of `acceptedLosses` whose decision is no longer in force. Otherwise, when the pod of a safekeeper that was down
+ * starts, `restore` could take a person's consent to an earlier loss as consent to a new one.
  */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
@@ -155,8 +154,8 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
 }
 
 /**
- * The id of a pod's safekeeper: from its command line, or else from its claim and its slot (see `slotOf`), if these
- * point to one safekeeper.
+ * Derives the safekeeper's id from its pod. It uses `--id` on the command line. Failing that, it looks up the pod's claim and its name or
+ * Deployment (see `slotOf`) in `identities`, and returns an id only if exactly one safekeeper matches.
  */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
   const declared = declaredId(pod);

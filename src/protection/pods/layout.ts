@@ -23,7 +23,10 @@ export interface LayoutProblem {
 /** Matches the program's name when a flag follows it. */
 const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 
-/** Matches a shell comment. The group matches escapes and quoted strings, in which a `#` starts none. */
+/**
+ * Matches a shell comment. Escapes and quoted strings are matched too, in the capture group, so that a `#` inside them is not taken for the
+ * start of a comment.
+ */
 const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
 
 // The following results are cached, because every rule asks for them again, and pod objects never change.
@@ -50,7 +53,7 @@ export function findSafekeeper({ spec: { containers } }: Pod): Container | undef
   return signs.map((sign) => containers.filter(sign)).find(({ length }) => length === 1)?.[0];
 }
 
-/** The values of a flag as they are written. `flag` is a regular expression. */
+/** All distinct values that the command line gives a flag, with variables not expanded. `flag` is a regular expression. */
 export function valuesOf(container: Container, flag: string): readonly string[] {
   return flagValues(container, flag);
 }
@@ -66,7 +69,10 @@ export function hasFlag(container: Container, flag: string): boolean {
   return valuesOf(container, flag).some((value) => value !== '');
 }
 
-/** The value of a flag, if it is a constant or a constant variable of the container. */
+/**
+ * The value of a flag, with the container's constant environment variables filled in. Undefined if the flag is missing, has several values,
+ * or depends on something that the pod's spec does not show.
+ */
 export function flagValue(container: Container, flag: string): string | undefined {
   const [written, other] = valuesOf(container, flag);
   if (other !== undefined) return undefined;

@@ -8,7 +8,7 @@ import { type LayoutProblem, subPathVariables } from './layout.ts';
 import type { Container, Pod, SecurityContext, Volume } from './pod.ts';
 import { storageAccessOf } from './storage-access.ts';
 
-/** What a pod gets, from the webhook or from a printed patch. */
+/** What is added to a pod to give it `restore`, either by the webhook or by a patch that `check` prints. */
 export interface Injection {
   readonly container: Container;
   readonly volume: Volume;
@@ -68,8 +68,8 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true },
       ...(storage?.mounts.filter(({ mountPath }) => mountPath !== mount.mountPath) ?? []),
     ],
-    // Give `restore` the same resources as the safekeeper. Those pass the same quotas and policies, and an init
-    // container that asks for no more than the main container reserves nothing extra.
+    // Give `restore` the same resource requests and limits as the safekeeper. These values already pass the namespace's quotas and
+    // policies, and Kubernetes reserves nothing extra for an init container that asks for no more than the main container.
     resources: main.resources ?? {},
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };

@@ -4,8 +4,8 @@ import { restoreReport, restoreState } from './layout.ts';
 import type { Pod } from './pod.ts';
 
 /**
- * Adds what `restore` containers report in their pods' statuses. The entries of `before` stay the same objects, so that
- * callers can tell which are new.
+ * Adds the refills that the pods' `restore` containers report to the list `before`. Existing entries are returned as the same objects, so
+ * that callers can find the new entries by comparing identity.
  */
 export function updateRestores(before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
   const added = pods.flatMap((pod) => {
@@ -21,7 +21,7 @@ export function updateRestores(before: readonly RestoreEntry[], pods: readonly P
     .slice(0, bounds.historyCountMax);
 }
 
-/** What the disks of these pods keep in quarantine; undefined when none does. */
+/** How much each pod's disk has in `quarantine/`, as reported by `restore`. Undefined if no pod reports anything there. */
 export function quarantinesOf(pods: readonly Pod[]): QuarantineEntry[] | undefined {
   const entries = pods.flatMap((pod) => {
     const quarantine = restoreReport(pod)?.quarantine;

@@ -32,8 +32,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
   const known = identities.flatMap(({ id, slot, host, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
-    // The safekeeper is not its own peer. But its previous pod is listed while it exists, because `restore` must check
-    // that it has ended.
+    // Do not list the pod's own safekeeper as a peer, unless that safekeeper's previous pod still exists. `restore` needs that pod's
+    // address, to check that the old process has ended.
     if (id === ownId && other === undefined) return [];
     return [
       {

@@ -9,7 +9,7 @@ import { type Container, hasEnded, type Pod } from './pod.ts';
 
 export type NodeSelector = AsJson<V1NodeSelector>;
 
-/** What is known of the other nodes and pods, without the pod that is replaced. */
+/** The nodes, and the pods that run on them, as far as they are known. The pod that is about to be replaced is left out. */
 export interface Neighbourhood {
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];

@@ -6,12 +6,12 @@ import { findRestore } from './layout.ts';
 import { HOSTNAME, ZONE } from './nodes.ts';
 import type { Pod } from './pod.ts';
 
-// Keeps a pod with a new local volume off the nodes of other safekeepers. The rule has to be strict, because the pod
-// can never leave its first node, so a preferred anti-affinity would not do.
+// Keeps a pod with a new local volume off the nodes of other safekeepers. A preferred anti-affinity would not be enough: if the scheduler
+// ignored it once, the local volume would tie the pod to the wrong node for good.
 
 /**
- * A decision by `repair --new-disk` expires after this time, because the command does not wait for the new pod. The
- * decision lasts longer while that pod has no node.
+ * How long the decision that `repair --new-disk` writes into the cluster's annotation stays in force. It needs a time limit, because the
+ * command exits without waiting for the new pod. The decision stays in force beyond this time while the new pod is not scheduled.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
@@ -85,7 +85,7 @@ export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] 
     .map(withLaterPeers);
 }
 
-/** JSON Patch for a pod that is being created. */
+/** The JSON Patch that keeps a pod which is being created off the nodes and zones that its new volume must avoid. */
 export function steeringPatch(pod: Pod, disks: readonly NewDisk[], labelSelector: LabelSelector): object[] {
   const next = disks.reduce(steered, pod);
   // Replace the pod's own topology spread constraint over nodes, if it has one, because a pod may have only one such
@@ -105,8 +105,8 @@ function spreadsOverNodes(constraint: Pick<typeof ONE_A_NODE, 'topologyKey' | 'w
 }
 
 /**
- * Adds the avoided nodes and zones to the pod's node affinity. The affinity's terms are alternatives, so each term gets
- * all requirements. Kubernetes allows only one value in a requirement on a field.
+ * Adds the nodes and zones to avoid to the pod's node affinity. A node has to match only one of the affinity's terms, so the exclusions are
+ * added to every term. Each node gets its own requirement, because Kubernetes allows only one value in an entry of `matchFields`.
  */
 function steered(pod: Pod, disk: NewDisk): Pod {
   const [avoidNodes, avoidZones] = [disk.isSpread === true ? [] : disk.avoidNodes, disk.avoidZones];

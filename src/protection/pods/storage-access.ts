@@ -59,8 +59,7 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
 }
 
 /**
- * Whether the pod's `restore` can read remote storage. Undefined unless it has that access, or a `restore` that is
- * injected today would have it.
+ * Whether the pod's `restore` can read the safekeeper's remote storage. Undefined if it cannot, and a new pod's `restore` could not either.
  */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
@@ -87,7 +86,9 @@ export function hasStorageAccess(pod: Pod): boolean {
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
-/** The fields of a `restore` container, with `access` in place of its earlier access to remote storage. */
+/**
+ * The `env`, `envFrom` and `volumeMounts` of a `restore` container, with its old settings for remote storage replaced by those in `access`.
+ */
 export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }: Container, access: StorageAccess) {
   const isOwn = (name = '') => name !== STORAGE_VARIABLE && !name.startsWith(INHERITED_PREFIX);
   const isFree = ({ mountPath }: VolumeMount) => volumeMounts.every((each) => each.mountPath !== mountPath);
@@ -99,7 +100,8 @@ export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }:
 }
 
 /**
- * The value of `--remote-storage`. If a script has several, they must agree, because it is unknown which branch runs.
+ * The value of `--remote-storage`. Undefined if a start script has several different values, because it is unknown which of them the script
+ * uses.
  */
 function tableOf(container: Container): string | undefined {
   const tables = tablesOf(container);

@@ -10,8 +10,8 @@ import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 /** What the API server would do with a pod. */
 export type Admission =
   /**
-   * The pod would be admitted. `pod` is undefined if the dry run was refused by a quota that has room once the old pod
-   * is gone.
+   * The pod would be admitted. `pod` is the pod as the API server has returned it. It is undefined if a full quota refused the dry run, but
+   * the new pod will fit once the old pod is gone.
    */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /**
@@ -20,8 +20,8 @@ export type Admission =
    */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /**
-   * `RestoreRefused`: the pod is admitted only without `restore`. `NotAllowed`: the refusal may depend on who creates
-   * the pod.
+   * The pod was refused. `PodRefused`: for a reason other than `restore`. `RestoreRefused`: the same pod is admitted without `restore`.
+   * `NotAllowed`: the refusal may apply only to the operator's dry run, and not to the real pod.
    */
   | {
       readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';
@@ -35,7 +35,7 @@ type Client = Pick<KubeClient, 'create' | 'list'>;
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
 
-/** The name for the pod in a dry run. It cannot be the pod's own, because that is taken. */
+/** The name that the pod gets in a dry run. It must differ from the pod's real name, which the running pod still uses. */
 export function dryRunName(pod: string): string {
   return pod.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX;
 }
@@ -110,8 +110,8 @@ export async function dryRunInjection(
   if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
     return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
-  // The pod counts as admitted, but a quota has refused the dry run, so the response does not show whether `restore`
-  // was added. Check instead that the webhook is called.
+  // A full quota has refused the dry run, although the pod will fit once the old pod is gone. So there is no returned pod in which to look
+  // for `restore`. Check instead that the API server calls our webhook.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
 }
 

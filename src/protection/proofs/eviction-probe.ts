@@ -19,12 +19,15 @@ export interface EvictionProbeOptions extends WakeUps {
 const INTERVAL_MS = 15_000;
 const RETRY_MS = 2_000;
 /**
- * The webhook counts as unavailable only after this many failed dry runs, because a new entry takes a moment to reach
- * the API servers.
+ * The webhook counts as unavailable only after this many failed dry runs, because a change of the webhook's configuration takes a moment to
+ * reach all API servers.
  */
 const FAILURES_MIN = 2;
 
-/** Sends dry runs of an eviction in the background, so that a webhook that hangs delays nothing. */
+/**
+ * Tests whether the API server asks our webhook about evictions, by sending dry runs of an eviction. They run in the background, so that a
+ * webhook that hangs does not delay the reconcile.
+ */
 export class EvictionProbe {
   private readonly options: EvictionProbeOptions;
   private state: EvictionWebhook = { kind: 'Untried' };

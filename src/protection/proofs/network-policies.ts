@@ -108,9 +108,9 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * A NetworkPolicy that allows the connections of the operator and `restore`, in addition to what `blocking` allows. It
- * selects only pods that `blocking` selects, and is deleted together with `blocking`. Without `blocking`, this policy
- * would shut the computes out.
+ * A NetworkPolicy that lets the operator and `restore` through, in addition to what the policy `blocking` allows. The new policy selects
+ * only pods that `blocking` selects, and is deleted together with `blocking`. That is necessary because a pod accepts only what its
+ * policies allow: on its own, the new policy would shut the computes out.
  */
 export function policyBeside(
   blocking: NetworkPolicy,
@@ -145,7 +145,7 @@ export function policyBeside(
   };
 }
 
-/** An empty list allows everything. */
+/** Whether any item fits. An empty or absent list counts as a match, because in a NetworkPolicy it allows everything. */
 function anyOf<Item>(items: readonly Item[] | undefined, fits: (item: Item) => boolean): boolean {
   return items === undefined || items.length === 0 || items.some(fits);
 }

@@ -86,7 +86,8 @@ export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   const [, ...lists] = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   const [requested, used, limited] = lists.map(parseAmounts);
   if (requested === undefined || used === undefined || limited === undefined) return false;
-  // A quota may count only pods of one priority class.
+  // If the new pod has another priority class, do not assume that the old pod's end makes room for it: the quota may count only pods of one
+  // class.
   const { priorityClassName = pod.spec.priorityClassName } = next.spec;
   if (priorityClassName !== pod.spec.priorityClassName) return false;
   return [...limited].every(([resource, limit]) => {

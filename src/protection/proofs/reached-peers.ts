@@ -3,8 +3,8 @@ import type { ClusterView } from '../pods/cluster-view.ts';
 import { restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// Keeps the proof that `restore` reaches its peers in the status, so that it outlasts the pods. That matters after a
-// power cut: all pods start at once and find no peer, although nothing is wrong with the network.
+// Remembers in the status that `restore` has once reached another safekeeper, so that this proof is not lost when the pods are replaced.
+// That matters after a power cut: all pods then start at once and reach no peer, although nothing is wrong with the network.
 
 type View = Pick<ClusterView, 'pods' | 'status'>;
 
@@ -21,8 +21,8 @@ export function digestOfProvenPod({ pods, status }: View): string | undefined {
 }
 
 /**
- * Identifies a pod by the names and images of its containers. So an added container, such as that of a service mesh,
- * needs a new proof.
+ * A digest of the names and images of the pod's containers. If a container is added, such as that of a service mesh, the digest changes,
+ * and `restore` has to show again that it reaches its peers.
  */
 function digestOf({ spec }: Pod): string {
   const containers = [...(spec.initContainers ?? []), ...spec.containers].map(({ name, image }) => [name, image]);

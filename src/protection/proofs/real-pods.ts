@@ -43,8 +43,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The refusal's message without the pod's name. Undefined if the cause is a webhook that is down or a full quota,
- * because those refuse real pods as well.
+ * The message with which the dry run was refused, without the pod's name. Undefined if it was not refused. Also undefined if the cause is a
+ * webhook that is down or a full quota, because such a refusal certainly applies to real pods too.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

@@ -22,8 +22,8 @@ export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod:
 }
 
 /**
- * The first ConfigMap, Secret or key that the kubelet needs to start the pod, and would not find. A running pod is not
- * affected when one is deleted, so only the next start would fail.
+ * The first ConfigMap, Secret or key that the kubelet would need to start the pod, but that does not exist. Deleting such an object does
+ * not affect a running pod, so nobody would notice until the next start fails.
  */
 export async function readReferences(
   client: Pick<KubeClient, 'get'>,
@@ -31,7 +31,7 @@ export async function readReferences(
   signal: AbortSignal,
 ): Promise<Record<'missingReference' | 'unreadReference', string | undefined>> {
   const containers = [...(spec.initContainers ?? []), ...spec.containers];
-  // The kubelet leaves out a volume that no container mounts.
+  // Check only volumes that a container mounts, because the kubelet ignores the others.
   const isMounted = ({ name }: Volume) =>
     containers.some(({ volumeMounts = [] }) => volumeMounts.some((mount) => mount.name === name));
   const references = [...(spec.volumes ?? []).filter(isMounted).flatMap(ofVolume), ...containers.flatMap(ofVariables)];

@@ -4,7 +4,8 @@ import { EVENTS } from '../../kube/reporting/events.ts';
 import { isApiError } from '../../kube/api-error.ts';
 
 /**
- * The event of a controller that could not replace an evicted pod, because a policy or a webhook denied the new one.
+ * After the operator has evicted a pod, looks for an event which says that a policy or a webhook has denied the pod's replacement. Returns
+ * the event's message.
  */
 export async function readRefusedCreation(
   client: Pick<KubeClient, 'list'>,

@@ -38,8 +38,8 @@ export interface RehearsalsOptions extends AskerOptions, WakeUps {
 
 interface Entry {
   /**
-   * A key of all values from our own objects that the dry run's result depends on. If it changes, the dry run is
-   * repeated.
+   * Everything in the pod's spec and the operator's settings that the dry run's result depends on, as one string. If it changes, the dry
+   * run is repeated.
    */
   readonly input: string;
   rehearsal: Rehearsal;
@@ -48,7 +48,10 @@ interface Entry {
 }
 
 const INTERVAL_MS = 15_000;
-/** The first retry comes soon, because a new entry of the webhook takes only a moment to reach the API servers. */
+/**
+ * The delay before a failed dry run is first repeated. It is short, because the usual cause is a change of the webhook's configuration that
+ * has not reached all API servers yet.
+ */
 const FIRST_RETRY_MS = 1_000;
 
 function rehearsalName(pod: Pod, owners: Owners): string {
@@ -80,8 +83,8 @@ export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined 
 }
 
 /**
- * How new pods get `restore`, for the status. The previous answer stays while there is no pod from which to make a dry
- * run.
+ * How new pods get `restore` (from their template, the admission policy or the webhook), as the status reports it. The status keeps its
+ * previous value while there is no pod to base a dry run on.
  */
 export function injectionOf(
   { spec, status, rehearsals = [] }: ClusterView & { readonly rehearsals?: readonly Rehearsal[] | undefined },
@@ -110,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The pods whose share of a quota `next` would take over if it replaced them. Empty while a pod is missing, because
- * `next` must then fit into the quota in addition to all existing pods.
+ * The existing pods that `next` could replace, which would free their share of a ResourceQuota. Empty while a safekeeper's pod is missing,
+ * because `next` must then fit into the quota in addition to all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
@@ -149,8 +152,8 @@ export class Rehearsals {
    */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // While a pod is missing, keep the old results. A workload whose pod is refused has no pod from which to plan a dry
-    // run, and its finding must not vanish.
+    // While a safekeeper's pod is missing, keep the results of earlier dry runs. Dry runs are derived from existing pods, so if the API
+    // server refuses a workload's only pod, the finding about that refusal would otherwise vanish.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);
@@ -210,7 +213,7 @@ export class Rehearsals {
     // Use the pod as the API server has admitted it, because only that version has the pull secrets of its service
     // account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
-    // No pull secret is needed if a pod that has none has pulled the image.
+    // If a pod without any pull secret has pulled the image, the image needs no pull secret.
     const isProven = pods.some(
       (pod) =>
         hasPulled(pod, findRestore(admitted)?.image ?? operator.image) &&

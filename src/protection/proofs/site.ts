@@ -26,7 +26,7 @@ export interface Site {
   readonly volumes: readonly PersistentVolume[];
   /** The other pods of the cluster and of the node. */
   readonly neighbours: readonly Pod[];
-  /** Pods that wait for any node. */
+  /** Pods that the scheduler has not placed on a node yet. They could take the place that this pod leaves. */
   readonly unscheduled: readonly Pod[];
   readonly missingReference: string | undefined;
 }

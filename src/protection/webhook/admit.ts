@@ -19,8 +19,8 @@ export interface PodMutation {
 }
 
 /**
- * What the operator asks of the webhook in a dry run. `Inject`: add `restore` even if it is withheld. `Skip`: do not
- * add it. `Echo`: refuse, to show that the webhook was called.
+ * What the operator asks its own webhook to do with a dry run. `Inject`: add `restore`, even if real pods currently get none. `Skip`: do
+ * not add `restore`. `Echo`: refuse the request, which proves that the webhook was called.
  */
 export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 
@@ -35,8 +35,9 @@ export const BY_POLICY = 'Policy';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /**
- * Replaces the WAL positions from the status by the newest ones in the operator's memory. A new pod's roster is built
- * from this view, and the pod may be created before the status shows that the old pod is gone.
+ * Replaces the WAL positions from the status by the newer ones in the operator's memory. The webhook builds a new pod's roster from the
+ * result. The status alone may be too old for that, because its positions are updated only once the operator has noticed that the old pod
+ * is gone.
  */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;

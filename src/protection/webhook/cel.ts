@@ -12,8 +12,8 @@ export class Computed {
 }
 
 /**
- * A CEL expression for whether the pod has `restore`. It may overlook a container that `findRestore` finds. That is
- * harmless: such a pod only has to wait for the webhook.
+ * A CEL expression for whether the pod has `restore`. It may miss a `restore` container that `findRestore` would recognize. That is
+ * harmless: the only effect is that such a pod may have to wait for the webhook.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',

@@ -31,8 +31,9 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves AdmissionReviews. It reads everything from the API server, so an operator pod that is not the leader can
- * respond too, only with older WAL positions. If a review fails, the cluster's `failurePolicy` decides.
+ * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator pod that
+ * is not the leader; the WAL positions are then just older. If a review fails, the cluster's `failurePolicy` decides whether the pod is
+ * created.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -124,7 +125,7 @@ async function answerEviction(
     objection = view === undefined ? undefined : await reviewEviction(client, view, eviction, deadline.signal);
   } catch (error) {
     log.warn({ pod: name, error: describeError(error) }, 'The webhook could not review an eviction');
-    // Allow the eviction after `Forbidden`: an operator that has lost its permissions must not block drains for good.
+    // If the error is `Forbidden`, allow the eviction: an operator that has lost its permissions must not block drains for ever.
     objection = isApiError(error, 'Forbidden') ? undefined : 'the operator could not read the safekeepers';
   }
   if (objection === undefined) return { allowed: true };

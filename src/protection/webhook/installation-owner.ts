@@ -3,9 +3,9 @@ import { apiVersionOf, type OwnerReference, type ResourceType } from '../../kube
 import { getIfPossible } from '../api-calls.ts';
 import { CONFIGURATIONS, type WebhookEndpoint } from './registration.ts';
 
-// An uninstalled operator cannot clean up, so Kubernetes' garbage collector has to. The operator's namespace owns the
-// webhook's configuration, which owns the admission policy and the budgets. Every way of uninstalling deletes the
-// namespace or the configuration.
+// Chooses owner references so that Kubernetes' garbage collector cleans up after the operator is uninstalled. The operator's namespace owns
+// the webhook's configuration, and that configuration owns the admission policy and the PodDisruptionBudgets. Every way of uninstalling
+// deletes the namespace or the configuration.
 
 const NAMESPACES: ResourceType = {
   group: '',

@@ -9,12 +9,14 @@ import { HAS_RESTORE } from './cel.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
-  /** The scanned clusters. The controllers set this while they run in this process. */
+  /**
+   * Looks up what the operator's scans know about a cluster. Set only while the controllers run in this process, that is, in the leader.
+   */
   scanned?: ScannedClusters | undefined;
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
   /** The operator's namespace as an owner reference; undefined while it is not known. */
   readonly namespaceOwner?: OwnerReference | undefined;
-  /** The CA bundle in PEM. Throws the reason if the webhook is not served. */
+  /** Returns the CA bundle in PEM. If the webhook is not being served, it throws an error that says why. */
   caBundle(): string;
   /** This field and the next are undefined while the webhook is not served. */
   readonly operator: OperatorImage | undefined;
@@ -33,14 +35,14 @@ type Configuration = BuiltIn<V1MutatingWebhookConfiguration>;
 type Client = Pick<KubeClient, 'get' | 'replace'>;
 type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
   readonly selector: PodSelector;
-  /** No pod with one of these claims is created without the webhook. */
+  /** A pod that uses one of these claims must go through the webhook. Its creation fails while the webhook is down. */
   readonly awaitedClaims?: readonly string[];
 };
 /** The requests about a cluster's pods that the API server should send to the webhook. */
 export interface WebhookEntries {
   readonly inject?: Injection | undefined;
   readonly evict?: boolean;
-  /** None of these pods is evicted without the webhook. */
+  /** The eviction of these pods must go through the webhook. It fails while the webhook is down. */
   readonly heldPods?: readonly string[];
 }
 export type Route = 'inject' | 'evict';
@@ -91,7 +93,7 @@ export async function register(
   const { webhooks = [] } = configuration;
   const paths = [pathOf('inject', cluster), pathOf('evict', cluster)];
   const present = webhooks.filter(({ clientConfig }) => paths.includes(clientConfig.service?.path ?? ''));
-  // Ignore the namespace selector in the comparison, because some providers add their own namespaces to it.
+  // Ignore the namespace selector in the comparison, because some cloud providers add their own system namespaces to it.
   const comparable = (each: object) => ({ ...each, namespaceSelector: undefined });
   const metadata = withOwner(configuration.metadata, endpoint.namespaceOwner);
   if (metadata === configuration.metadata && semanticEqual(present.map(comparable), entries.map(comparable))) return;
@@ -169,7 +171,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
       ...(wanted.selector as LabelSelector),
       matchExpressions: [
         ...((wanted.selector as LabelSelector).matchExpressions ?? []),
-        // Exclude the operator's own pods. With `failurePolicy: Fail` they could not be created until an operator runs.
+        // Exclude the operator's own pods. With `failurePolicy: Fail`, creating an operator pod would otherwise require a running operator.
         { key: 'app.kubernetes.io/component', operator: 'NotIn', values: ['safekeeper-operator'] },
       ],
     },

@@ -12,7 +12,7 @@ export function idConflict({ source }: Pick<ClusterSpec, 'source'>, { hasFormerP
   return { kind: 'IdConflict', hasFormerProcess: hasFormerProcess === true, isListed: source.kind === 'static' };
 }
 
-/** The cause if a safekeeper refuses the operator's credentials. */
+/** The cause to report when a safekeeper refuses the operator's credentials. */
 export function tokenRefused({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): AccessCause {
   return { kind: 'TokenRefused', secret: tokenSecretRef };
 }

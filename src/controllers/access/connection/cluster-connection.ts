@@ -175,7 +175,7 @@ export class ClusterConnection implements AsyncDisposable {
     if (applied === undefined) return;
     using deadline = startDeadline(limits.probeTimeoutMs, 'reading credentials', this.closing.signal);
     const readiness = await this.read(applied.settings, deadline.signal);
-    // Do not apply the result if the spec has changed meanwhile: the new spec has brought its own credentials.
+    // If the spec has changed during the read, discard the result: the credentials for the new spec have already been applied.
     if (readiness.kind !== 'Unusable' && this.applied === applied) this.apply(applied.settings, readiness.credentials);
   }
 }

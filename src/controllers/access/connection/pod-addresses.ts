@@ -44,16 +44,16 @@ export async function listNamedPods(
 }
 
 /**
- * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a
- * minute, so after a pod was replaced, DNS returns its old address for that long. A name is resolved from the API
- * server once DNS and the API server have agreed on its address. Other names, for example of a load balancer, are left
- * to DNS.
+ * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a minute, so after a pod
+ * was replaced, DNS returns its old address for that long. So once DNS has returned a pod's own address for a name, that name is from then
+ * on resolved to the pod's address as the API server reports it. Other names, for example of a load balancer, are left to DNS.
  */
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();
   /**
-   * Host names for which DNS and the API server have agreed once. A name stays here while its pod has no address, so
-   * that the new pod's address is used at once. The set stays small, because few pods keep their name.
+   * Host names for which DNS has at least once returned the pod's own address. A name stays in this set while its pod has no address, so
+   * that the next pod's address is used at once. Names are never removed, but the set stays small, because only a few pods have a stable
+   * name.
    */
   private readonly proven = new Set<string>();
   private readonly askDns: LookupFunction;

@@ -104,8 +104,9 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * The safekeepers that the previous operator process found. If the spec has changed since, only their ids are kept, and
- * only if the new selector still matches their pods. Throws when the API server is unreachable.
+ * The safekeepers that the previous operator process found, read from the cluster's status. If the spec has changed since, their addresses
+ * are dropped, and a safekeeper is left out if its pod exists but no longer matches the selector. Throws when the API server is
+ * unreachable.
  */
 export async function foundBefore(
   client: Pick<KubeClient, 'list'>,

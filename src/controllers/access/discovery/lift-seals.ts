@@ -6,7 +6,7 @@ import { formatLifted } from './lifted-seals.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /**
- * The command that removes seals in a pod without a copy (*lifts* them). It deletes only each seal's file and the
+ * The command that removes seals in a pod without restoring the replicas (it *lifts* the seals). It deletes only each seal's file and the
  * directory that is then empty, so it cannot harm a replica.
  */
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {

@@ -7,7 +7,8 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 
 export interface Lifted {
   /**
-   * When the `restore` that reported the seals ended. A later run in the same pod may have sealed the timelines again.
+   * The time at which the `restore` container that reported the seals ended. It ties the annotation to that run, because a later run in the
+   * same pod may have sealed the timelines again.
    */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];

@@ -13,12 +13,15 @@ interface Planned {
 }
 
 /**
- * Tracks the last planned restart: one that began with a turn (the operator's permission for a pod to stop) or an
- * eviction. This affects only statuses and events, never a decision.
+ * Tracks the last planned restart of a safekeeper. A restart is planned if the pod was evicted, or was deleted under the operator's lock
+ * for stopping pods (the *turn*). This affects only statuses and events, never a decision.
  */
 export class PlannedRestarts {
   private last: Planned | undefined;
-  /** Every pod that was deleted with a turn, also one that was not ready, until its safekeeper has a ready pod again. */
+  /**
+   * The pods that were deleted under the operator's lock for stopping pods, whether or not they were ready. An entry stays until its
+   * safekeeper has a ready pod again.
+   */
   private readonly orders = new Map<SafekeeperId, { readonly uid: string; readonly atMs: number }>();
 
   /** The safekeeper that is being restarted. It stays set while the safekeeper catches up in its new pod. */
@@ -40,7 +43,7 @@ export class PlannedRestarts {
     this.last = { id, uid, isDue: () => clock.monotonicMs() >= untilMs, isBack: false };
   }
 
-  /** The wall-clock time at which the safekeeper's pod was deleted with a turn. */
+  /** The wall-clock time at which the operator or `repair` deleted the safekeeper's pod. */
   orderedAtMs(id: SafekeeperId): number | undefined {
     return this.orders.get(id)?.atMs;
   }

@@ -82,14 +82,14 @@ const FORGET_AFTER_MS = 60 * 60_000;
 const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
- * Knows which safekeeper runs in which pod. Each pod and address is asked for its id once, and every scan then checks
- * that id. Known safekeepers are remembered: a missing pod means a safekeeper that is unreachable, not a smaller
- * cluster.
+ * Knows which safekeeper runs in which pod. Each pod is asked for its safekeeper's id once for each address that it has, and every scan
+ * then checks that id. A safekeeper is remembered when its pod disappears: it then counts as unreachable, and the cluster does not count as
+ * smaller.
  *
- * When an id appears at a new address, its pod was restarted or replaced. After a replacement, the new address is used
- * once the old pod is gone from the list and does not respond at the old address. Until then there may be two
- * safekeepers with one id, one of them on an old disk, so neither is used. The old address may also have gone to a
- * safekeeper of another cluster that has the same id.
+ * When an id appears at a new address, the safekeeper's pod was restarted or replaced. After a replacement, the new address is used only
+ * once the old pod is no longer listed, and the safekeeper no longer responds at the old address. Until then two processes may have the
+ * same id, one of them on an old disk, so neither address is used. A response at the old address is ignored if that address now belongs to
+ * another pod, such as a safekeeper of another cluster with the same id.
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
@@ -233,7 +233,8 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The pod itself has changed its address, so no old process is left at the former one.
     if (home.podUid === pod.uid) return undefined;
-    // If another pod at the old address reports the same id, that is already reported as a conflict.
+    // If a listed pod has reported an id at the old address, the old process is not there unnoticed: should that be the same id, `refresh`
+    // already reports a conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
     // Another pod has the old address and does not respond yet. If the old pod's UID is unknown, this may be the old
     // pod itself.

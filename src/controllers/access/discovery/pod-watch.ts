@@ -32,9 +32,9 @@ export interface PodWatchOptions {
 }
 
 /**
- * Notices through a watch when a safekeeper's container stops, which makes the last scan of that safekeeper out of
- * date. For that it remembers which run of the container each scan saw. A run that has ended never comes back, so a
- * watch that lags or is forbidden can only delay the news, and never make it wrong.
+ * Watches the pods to notice at once when a safekeeper's container stops, which makes the last scan of that safekeeper out of date. To tell
+ * that, it remembers the pod's UID and restart count at each scan. A container that has stopped stays stopped, so if the watch lags or is
+ * forbidden, the operator learns of the stop later, but never learns anything wrong.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
@@ -130,7 +130,7 @@ export class PodWatch {
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
     if (id === undefined) return;
     if (isOrdered) this.restarts.noteOrder(id, uid, nowMs);
-    // A planned restart takes one ready pod. Any other absence is reported as an incident.
+    // Count the restart as planned only if it stops a single pod that was ready. Any other absence is reported as an incident.
     if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
 
@@ -141,7 +141,7 @@ export class PodWatch {
     const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
     const isFirstSight = change.kind === 'Added' && last < Infinity;
     const known = this.ended.get(uid) ?? -1;
-    // A kubelet counts from 0 again if its node has lost the old containers, as it may in a reboot.
+    // The restart count can go down: a kubelet counts from 0 again if its node has lost the old containers, for example in a reboot.
     const isCountedAnew = last < known && known < Infinity;
     if (last > known || isCountedAnew) {
       this.ended.set(uid, last);

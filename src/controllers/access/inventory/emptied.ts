@@ -9,7 +9,10 @@ import type { Ownership } from '../../../recovery/access/ownership.ts';
 export class EmptiedCluster {
   /** A lower bound on the number of timelines that are missing. */
   count: number;
-  /** Number of timelines in each safekeeper's last list; undefined once the new lists have been judged. */
+  /**
+   * How many timelines each safekeeper listed before this operator started. Undefined once `follow` has compared that with the current
+   * lists.
+   */
   private listedBefore: ReadonlyMap<SafekeeperId, number> | undefined;
 
   /** `count` is the number of missing timelines that the previous operator process found. */
@@ -19,8 +22,8 @@ export class EmptiedCluster {
   }
 
   /**
-   * Judges a scan. `expected` has the safekeepers that should respond, and is empty while some are unknown.
-   * `namedCount` is the number of timelines that are known by name, each of which reports its own loss.
+   * Updates `count` from a scan. `expected` has the safekeepers that should respond, and is empty while some are unknown. `namedCount` is
+   * the number of timelines that are known by name. They are not counted here, because each of them reports its own loss.
    */
   follow(
     { views }: Pick<Inventory, 'views'>,
@@ -37,8 +40,8 @@ export class EmptiedCluster {
     }
     // If the storage controller lists the timelines, they are known by name, and each raises an alarm of its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // End the alarm only when as many timelines are back as were missing. If fewer are back, they may be empty ones
-    // that computes have created again.
+    // End the alarm only when as many timelines are back as were missing. A few timelines prove nothing, because computes may have created
+    // them again, empty.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

@@ -1,6 +1,6 @@
-// To force an upload, a rescue sets the tenant's `checkpoint_timeout` to a second and a millisecond, which no person
-// would choose. The micro- and nanoseconds of this *forced* value encode the tenant's previous value. So any operator
-// can put the previous value back, even if the rescue's object is gone.
+// To force a pageserver to upload, a rescue sets the tenant's `checkpoint_timeout` to one second plus one millisecond. No person would
+// choose that value, so the operator can recognize it as its own. The micro- and nanoseconds of this *forced* value encode the tenant's
+// previous setting. So any operator can put the previous setting back, even if the SafekeeperTimeline of the rescue is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
 const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;

@@ -39,9 +39,9 @@ interface Known extends PageserverPosition {
    */
   readonly behindSinceMs: number | undefined;
   /**
-   * Whether the pageserver is known to have the same history as the replicas. `Advanced`: yes, because it has just read
-   * WAL from them. `Checked`: yes, the replicas' WAL was checked at this position. `Outdated`: no longer, because the
-   * replicas may have changed since. Even progress at the next reading then proves nothing.
+   * Whether the pageserver is known to have the same WAL history as the replicas. `Advanced`: yes, because it has just read WAL from them.
+   * `Checked`: yes, the replicas' WAL was checked at this position. `Outdated`: not known any more, because the replicas may have changed
+   * since. If the next reading shows progress, that progress may date from before the change, so it does not count either.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -63,7 +63,7 @@ interface Family {
 
 const SWEEP_INTERVAL_MS = 5 * 60_000;
 const SWEEP_RETRY_MS = 30_000;
-/** The largest share of the time during which a *sweep*, a read of all tenants, keeps a pageserver busy. */
+/** A read of all tenants (a *sweep*) pauses between tenants, so that it keeps a pageserver busy for at most this share of the time. */
 const SWEEP_SHARE_MAX = 1 / 20;
 const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
@@ -105,8 +105,8 @@ export class Positions {
   }
 
   /**
-   * Why replicas cannot be compared with the pageservers, if that has lasted longer than a pageserver's restart or a
-   * tenant's move.
+   * Why replicas cannot be compared with the pageservers' positions. Undefined until the problem has lasted longer than a pageserver's
+   * restart or a tenant's move would.
    */
   get lastingProblem(): string | undefined {
     const [first, ...others] = [...this.missing].filter(([, sinceMs]) => this.lookedAtMs - sinceMs >= LASTING_MS);
@@ -116,8 +116,8 @@ export class Positions {
   }
 
   /**
-   * Whether to go on reporting the stuck pageserver that the previous operator process reported. True until every
-   * tenant was read once. A timeline whose pageserver is behind at that first read counts as stuck at once.
+   * Whether a pageserver that the previous operator process reported as stuck should still be reported. True until this process has read
+   * every tenant once. If a pageserver is behind at that first read, it counts as stuck at once, without the usual wait.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -134,8 +134,8 @@ export class Positions {
   }
 
   /**
-   * The pageserver's last known position, however old. That WAL was committed, so a majority of the replicas must still
-   * have it.
+   * The pageserver's last known position, however old. The WAL up to there was committed, so a majority of the replicas should reach at
+   * least that LSN.
    */
   ingested({ tenantId, timelineId }: TenantTimelineId): PageserverPosition | undefined {
     const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
@@ -239,7 +239,7 @@ export class Positions {
     this.hasSwept = true;
     // Retry soon if a tenant could not be read. A pageserver that is starting lists its tenants before it serves them.
     const isAnyUnread = [...this.tenants].some(([id, { problem }]) => problem !== undefined && !this.missing.has(id));
-    // Also read again soon while a pageserver is stuck, so that the alarm ends soon after its cause.
+    // While a pageserver is stuck, also read again soon, so that the alarm ends soon after the pageserver has recovered.
     if (isAnyUnread || this.stuck().next().done !== true)
       this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
   }
@@ -404,7 +404,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     highestLsn: ends.reduce(maxLsn),
     uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    // Take this from shard 0 only, because a compute starts from that shard.
+    // Ask only shard 0 whether a compute can start, because the compute gets its base backup from that shard.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
     startedMs: first.startedMs,

@@ -69,8 +69,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Why the attachments that {@link shardsOf} returns may be outdated; undefined if they are current. The position of
-   * an outdated attachment is still usable, because it has read only committed WAL.
+   * Why the tenant may have moved away from the pageservers that {@link shardsOf} returns; undefined if it has not. Even then their
+   * positions remain valid as lower bounds, because a pageserver reads only committed WAL.
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
@@ -78,8 +78,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Forgets the shards that no pageserver lists any more, except those of the `wanted` tenants. A tenant that is
-   * created again starts at generation 1, and would otherwise look outdated.
+   * Forgets the shards that no pageserver lists any more, except those of the `wanted` tenants. If a deleted tenant is created again, its
+   * generation starts at 1, and would look outdated beside the remembered shards.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {

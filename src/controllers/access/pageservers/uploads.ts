@@ -18,8 +18,8 @@ export interface UploadsOptions {
 }
 
 /**
- * How long the short `checkpoint_timeout` that forces an upload stays after a rescue last asked for it. That is longer
- * than the default `compaction_period`, so that the upload has begun by then.
+ * How long the short `checkpoint_timeout` that forces an upload stays in place after a rescue last asked for an upload. This is longer than
+ * the default `compaction_period`, at which a pageserver checks the timeout, so the upload has begun by then.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -98,9 +98,9 @@ export class Uploads {
   }
 
   /**
-   * Checks whether the pageserver's only WAL that is not uploaded consists of records that change no data. A pageserver
-   * never uploads such records. Returns undefined if that is not the case, `Needed` if a branch of the tenant begins
-   * within those records, and otherwise `Droppable`.
+   * Checks whether all the timeline's WAL that the pageserver has not uploaded consists of WAL records that change no data. A pageserver
+   * never uploads such records on their own. Returns undefined if there is other WAL, or none. Otherwise returns `Needed` if a branch of
+   * the tenant begins in WAL that is not uploaded, and `Droppable` if no branch does.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -144,7 +144,7 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // A sharded tenant never has this problem, because shards also upload records that change no data.
+    // Answer no for a sharded tenant, because its shards upload their position even after WAL records that change no data.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))

@@ -7,11 +7,11 @@ import { type Running, Turns } from './turns.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
 /**
- * Order of recoveries: first those that commits wait for, then by the fewest `presentReplicas`, then those with a compute,
- * then first come, first served.
+ * The facts that decide the order of recoveries. Recoveries that commits wait for come first, then those with the fewest `presentReplicas`,
+ * then those with a connected compute. Otherwise the order is that of arrival.
  */
 export interface Exposure {
-  /** Whether commits wait for this recovery. Its copy then does not wait for `maxRate`, but counts against it. */
+  /** Whether commits wait for this recovery. If so, `maxRate` does not delay its copy, but the copy's bytes still delay later copies. */
   readonly commitsWait: boolean;
   readonly presentReplicas: number;
   readonly computeConnected: boolean;
@@ -19,15 +19,18 @@ export interface Exposure {
 
 /** A permit for one recovery between two safekeepers. Disposing it frees the place. */
 export interface Slot extends Disposable, Pair {
-  /** Resolves when this recovery may take its final read before the pull. Rejects with the signal's reason. */
+  /**
+   * Resolves when this recovery may read the replicas one last time (the *final read*), which it does right before the pull. Rejects with
+   * the signal's reason.
+   */
   takeTurn(signal: AbortSignal): Promise<Turn>;
 }
 
 /** A recovery's turn for its final read and its pull. Dispose it after the pull, which lets the next recovery begin. */
 export interface Turn extends Disposable {
   /**
-   * Resolves when the pull may begin, at once or soon. The final read may have chosen another donor than the planned
-   * one. Dispose the result when the pull has ended. Rejects with the signal's reason.
+   * Resolves when the pull may begin, which is normally at once. `donor` is passed again, because the last read of the replicas may have
+   * chosen another donor than planned. Dispose the result when the pull has ended. Rejects with the signal's reason.
    */
   startPull(donor: SafekeeperId, signal: AbortSignal): Promise<Running>;
 }
@@ -47,26 +50,26 @@ interface Ticket extends Candidate {
   readonly arrival: number;
 }
 
-/** A recovery that does not get its turn within this time gives up its place and its preparations. */
+/** How long a recovery waits for its turn to pull. After that it leaves the queue, and has to be planned and prepared again. */
 export const TURN_TIMEOUT_MS = 10_000;
-/** Longest wait between the final read and the pull. */
+/** The longest time that may pass between a recovery's last read of the replicas and its pull. */
 export const PULL_TIMEOUT_MS = 1_000;
 
 /** How many recoveries may be prepared ahead of their pull. */
 interface LookaheadLimits {
-  /** At most this multiple of the limits for pulls. */
+  /** The number of prepared recoveries is at most the limits for concurrent pulls, multiplied by this factor. */
   readonly factorMax: number;
-  /** At most as many as can start their pull within this time. */
+  /** No more recoveries are prepared than can be expected to start their pull within this time. */
   readonly waitMs: number;
 }
 
 /**
- * Recoveries are prepared ahead, because checking disks, fencing, reading statuses and comparing WAL take longer than a
- * quick pull. Otherwise the limits for pulls would never be reached.
+ * More recoveries are prepared at once than may pull at once. The preparation (checking disks, fencing, reading statuses and comparing WAL)
+ * takes longer than a small pull, so otherwise fewer pulls would run than the limits allow.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
-/** A tenth of a safekeeper's usual rate. */
+/** The assumed speed of a pull until one has been measured: a tenth of a safekeeper's usual speed. */
 const SLOW_PULL_BYTES_PER_SECOND = 10_000_000;
 
 /**
@@ -119,8 +122,8 @@ export class Admission {
   }
 
   /**
-   * Returns a slot, or undefined while the limits or timelines that are more at risk prevent it. The candidate is then
-   * queued.
+   * Returns a slot if the recovery may begin now. Otherwise the timeline is queued, and the result is undefined. That happens if the limits
+   * are reached, or if timelines at greater risk are waiting.
    */
   tryEnter(candidate: Candidate): Slot | undefined {
     const ticket = this.enqueue(candidate);
@@ -141,7 +144,10 @@ export class Admission {
     };
   }
 
-  /** Queues a candidate that could enter, but is held up by something else until a recovery ends. */
+  /**
+   * Keeps a timeline's place in the queue without starting its recovery. It is for a timeline that the limits would admit, but that has to
+   * wait for another recovery to end.
+   */
   keepWaiting(candidate: Candidate): void {
     this.enqueue(candidate);
   }

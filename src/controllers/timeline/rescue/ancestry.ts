@@ -6,8 +6,8 @@ import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdi
 import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
-// How a rescue's loss reaches the tenant's other timelines: each branch reads the verdicts and `BranchFacts` of its
-// ancestors.
+// The most ancestors that are followed from a branch. When a rescue gives up WAL, each branch finds out whether it is affected by reading
+// the verdicts and `BranchFacts` of its ancestors.
 
 export const DEPTH_MAX = 1_000;
 
@@ -48,8 +48,8 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the timeline has to wait for the pageserver to say if it is a branch of WAL that its tenant has given up. If
- * the timeline `isNew`, the pageserver's last list of branches may be older than the timeline.
+ * Whether the timeline's status must wait for the pageserver's list of branches. That is necessary if the tenant has given up WAL, because
+ * the timeline may branch off that WAL. If the timeline `isNew`, the pageserver's last list may be too old to include it.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -62,8 +62,8 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns the fields of the verdict that this timeline's branches read. If those say that branches are lost, it also
- * has the branches reconciled.
+ * Returns the fields of this timeline's verdict from which its branches learn that they are lost. If those fields have changed, it also
+ * requests a reconcile of each branch.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

@@ -15,9 +15,9 @@ import { podRestartOf, setRecovery } from '../advise.ts';
 import type { Observed } from '../steps.ts';
 import { createBranch, toPageserver } from './last-resort.ts';
 
-// Collects what the table in domain/next-steps/rescue-steps.ts has to know of a rescue that cannot go on.
+// Collects the facts about a rescue that cannot go on. The table in domain/next-steps/rescue-steps.ts turns them into advice.
 
-/** Why a rescue cannot go on. `refusal` is set if the status names that reason for programs. */
+/** Why a rescue cannot go on. `refusal` is set if the reason also has a machine-readable name in `status.rescue.refusal`. */
 export type Obstacle = RescueCause & { readonly refusal?: RescueRefusal };
 
 export function disabled(observed: Observed): Obstacle {
@@ -66,10 +66,11 @@ function causeOfRefusal(
   }
 }
 
-/** The safekeeper has a seal or a replica that only a person can move away. */
+/** The obstacle to report if a safekeeper has a seal or a replica that blocks the rescue, and that only a person can move away. */
 export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
-  // A replica with a status is not sealed, although the pod may still report the seal that a compute has replaced.
+  // If the safekeeper returns a status for the replica, the replica is not sealed. The pod may still report a seal, but a compute has
+  // replaced that seal since.
   const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
   const pod = isSealed ? cluster.podOf(id) : undefined;
   const lift = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
@@ -87,8 +88,8 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
 }
 
 /**
- * The safekeepers whose replicas a person could move away in one go. With five members, up to four hollow replicas
- * block the copies of a survivor. Without a compute none of them can change, so they are listed together.
+ * The safekeepers whose replicas a person should move away together. In a timeline with five members, up to four hollow replicas can keep
+ * the survivor from being copied. If no compute is connected, none of them can change, so the advice names them all at once.
  */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
@@ -101,8 +102,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // Unless a survivor is copied, only a compute that was never elected should be stopped. Any other may still send WAL
-  // to the seeds.
+  // Unless the rescue is copying a survivor, advise stopping the compute only if it was never elected. A compute that was elected may still
+  // have WAL to send to the new replicas (the seeds).
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =
@@ -115,7 +116,10 @@ export function tombstone(observed: Observed, { decision }: RescueInput, id: Saf
   return { kind: 'Tombstone', id, restart: podRestartOf(observed, id, false), goOn };
 }
 
-/** Undefined unless `restore` could not look for partial segments in remote storage. The restart is retried meanwhile. */
+/**
+ * The obstacle to report if `restore` could not look for partial segments in remote storage; otherwise undefined. The operator keeps
+ * retrying the pod's restart while this is reported.
+ */
 export function unreadStorage(
   { readers }: RescueInput,
   rescue: Rescue,

@@ -12,7 +12,7 @@ import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 // Branches that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say when a
 // branch was created, so only a person knows which history such a branch has.
 
-/** A pageserver that has restarted finds a timeline's safekeepers within this time. */
+/** How long a restarted pageserver may need to find a timeline's safekeepers and to read WAL again. */
 const CATCH_UP_MS = 60_000;
 
 /**
@@ -24,8 +24,8 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // The annotation is never marked as handled. That is safe, because its id fits no later doubt, and it lets an
-  // operator that starts from an older ledger apply the decision again.
+  // Read the person's decision from the annotation, which is never marked as handled here. Applying it twice does no harm, because its id
+  // matches no later doubt. And an operator that starts from an older ledger has to apply it again.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -64,7 +64,7 @@ function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   };
 }
 
-/** An ancestor that the operator does not track, and that ends before the branch point on the pageserver. */
+/** Finds an ancestor that the operator does not track, and whose WAL on the pageserver ends before the branch point. */
 function findShortAncestor({ cluster, timeline }: ReconcileContext): TenantTimelineId | undefined {
   const positions = cluster.pageservers?.positions;
   let point = positions?.ancestorOf(timeline);

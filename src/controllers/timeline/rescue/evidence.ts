@@ -19,7 +19,7 @@ import { byteReaderOf } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
 import { compareRemoteWal } from './remote-commit.ts';
 
-// What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
+// The requests that a rescue sends to safekeepers and the storage controller, for facts that the replicas' statuses do not show.
 
 /** To find the end of the WAL in remote storage, the search first skips this many segments at a time. */
 const STRIDE = 64n;
@@ -28,27 +28,33 @@ const TAIL_BYTES = 8n;
 const USUAL_PG_PORT = 5454;
 const TOMBSTONES_KNOWN_MS = 60_000;
 /**
- * How long the storage controller's list of members is cached. The controller answers only ten requests a second for a
- * tenant. The list stays valid, because without a quorum the controller can begin a migration, but not finish one.
+ * How long the storage controller's list of a timeline's members is cached. The cache is needed because the controller answers only ten
+ * requests a second for a tenant. It is safe because the members cannot change while the quorum is lost: the controller can then begin a
+ * migration, but not finish it.
  */
 const PLACEMENT_KNOWN_MS = 5 * 60_000;
 
 interface Tombstones {
   readonly atMs: number;
   /**
-   * The safekeeper's process that gave the answer. An upgrade ends that process, and the answer then no longer holds.
+   * The start time of the safekeeper's process that gave the answer. The answer holds only for that process, because a restart may be an
+   * upgrade.
    */
   readonly process: ProcessStart | undefined;
   readonly isLasting: Promise<boolean>;
 }
 
-/** The answers, cached for each safekeeper's client, so that all timelines of a rescue share one request. */
+/**
+ * For each safekeeper, whether its tombstones are permanent (see `findLastingTombstones`). The answer is cached, so that all timelines of a
+ * rescue share one request.
+ */
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * Finds `RescueInput.hasLastingTombstones`, by asking each member to pull a timeline that does not exist, with a
- * configuration that lacks that member. The Neon release that gave tombstones a generation also began to refuse such a
- * pull. Older releases only fail to find the timeline.
+ * Whether a member runs a Neon so old that its tombstones keep an excluded timeline from being created again
+ * (`RescueInput.hasLastingTombstones`). Safekeepers do not report that, so each is asked to pull a timeline that does not exist, with a
+ * membership configuration that lacks that safekeeper. A newer Neon refuses the request as `NotMember`; that check came in the same release
+ * as tombstones with a generation. An older Neon only fails to find the timeline.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,
@@ -59,8 +65,8 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined) return false;
-    // Check for a new process only if the safekeeper was too old, or was never asked. That saves a request for all
-    // others.
+    // If the safekeeper was too old at the last check, or was never checked, look whether it has restarted, because it may have been
+    // upgraded. For all other safekeepers that request is saved.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
@@ -83,9 +89,9 @@ export async function findLastingTombstones(
 }
 
 /**
- * Finds `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs
- * no access to the bucket. But a safekeeper that has its own file for a segment reads that file, and cannot see the
- * segment in remote storage.
+ * Finds where the timeline's WAL in remote storage ends (`RescueInput.remoteLsn`). The operator needs no access to the bucket for that: it
+ * asks a safekeeper for digests, and the safekeeper reads from remote storage what is not on its disk. But a safekeeper that has its own
+ * file for a segment reads that file, so it cannot tell whether that segment is in remote storage.
  */
 export async function findRemoteWal(
   observed: Observed,
@@ -95,7 +101,8 @@ export async function findRemoteWal(
   if (pageserver.kind !== 'Position') return undefined;
   const { observation, cluster, timeline, record } = observed;
   const { baseline } = record.positions;
-  // Ignore replicas of another history: where they end says nothing about the baseline's history.
+  // Ignore replicas that have another history than the baseline. The end of their WAL says nothing about how far the baseline's history
+  // goes.
   const replicas = answersOf(observation).filter(
     ({ status }) => baseline === undefined || !hasWal(status) || relate(baseline, status).kind !== 'Other',
   );
@@ -149,8 +156,9 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Keeps a plan from counting on remote WAL that the rescue will leave alone. Only a replica that begins before the pageserver's
- * position can read the commit to compare. Otherwise the WAL is compared once the rescue is under way.
+ * Leaves the WAL in remote storage out of the plan if it is not proven to continue the pageserver's, because the rescue would not use it.
+ * The proof compares the last commit before the pageserver's position, so it needs a replica that begins before that position. Without such
+ * a replica the WAL stays in the plan, and is compared during the rescue.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -167,8 +175,8 @@ async function withoutUnproven(
 }
 
 /**
- * The number of the segment after `end` in which the timeline has begun again; infinite if there is none. That segment
- * has zeros before the new start, and no pageserver can read past those.
+ * If the timeline was started again at an LSN after `end`, the number of the segment with that LSN; otherwise infinite. That segment has
+ * zeros before the new start, and a pageserver cannot read past them.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
@@ -177,8 +185,9 @@ function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint):
 }
 
 /**
- * Finds `RescueInput.isNextRecordCut`. False while the pageserver advances, and if the relay does not return the
- * record's header.
+ * Whether the pageserver has stopped because the WAL from remote storage ends in the middle of its next record
+ * (`RescueInput.isNextRecordCut`). False while the pageserver advances, and if the relay (the temporary replica that serves that WAL) does
+ * not return the record's header.
  */
 export async function findCutRecord(
   { observation, cluster, timeline, rescue }: Observed,
@@ -199,7 +208,8 @@ export async function findCutRecord(
 }
 
 /**
- * Finds `RescueInput.membership`. The storage controller's answer is preferred, then a replica's, then the baseline's.
+ * The membership configuration for the replicas that a rescue creates (`RescueInput.membership`). It comes from the storage controller if
+ * possible, otherwise from a replica, and otherwise from the baseline.
  */
 export async function findMembership(
   observed: Observed,
@@ -234,7 +244,7 @@ async function askForMembership(
   if (placed.generation === 0) return record.memberFacts.isConfigured ? undefined : NO_MEMBERSHIP;
   const isSame = placed.members.length === members.all.length && placed.members.every((id) => members.all.includes(id));
   if (placed.newMembers !== undefined || !isSame) return undefined;
-  // Computes find members by their ids, so a guessed address does no harm.
+  // If a member's address is not known, guess it. A wrong address does no harm, because computes identify members by their ids.
   const memberOf = async (id: SafekeeperId): Promise<Member> =>
     members.membership.members.find((member) => member.id === id) ??
     (await controller?.member(id, signal).catch(() => undefined)) ?? {

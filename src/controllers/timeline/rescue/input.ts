@@ -18,7 +18,7 @@ import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal } f
 import { findPageserverCommit } from './remote-commit.ts';
 import { findSnapshots } from './snapshots.ts';
 
-// Gathers what the rules of domain/rescue ask for.
+// Gathers the input for the rescue rules in domain/rescue.
 
 /** A rescue takes no step on a reading of the pageserver that is older than this. */
 export const READING_AGE_MAX_MS = 5_000;
@@ -28,11 +28,12 @@ export function readPageserver({ cluster, timeline, record, rescue }: Observed):
   if (cluster.pageservers === undefined) return NOT_ASKED;
   const { positions } = cluster.pageservers;
   const isRecent = (positions.read(timeline)?.ageMs ?? Infinity) <= READING_AGE_MAX_MS;
-  // Ask for a reconcile when the new reading arrives, unless a rescue is under way: that polls by itself.
+  // If the last reading of the pageserver is too old, request a reconcile for when the new one arrives. A rescue that is under way does not
+  // need that, because it is reconciled at short intervals anyway.
   return positions.read(timeline, isRecent || isUnderWay(rescue) ? undefined : () => cluster.enqueue(record, 'user'));
 }
 
-/** Reads only what the plan, or the phase of the rescue that is under way, can need. */
+/** Gathers the input for a rescue's plan or next step. To save requests, it reads only what the plan or the current phase can need. */
 export async function gatherInput(
   observed: Observed,
   { input, planned }: Pick<Decision, 'input' | 'planned'>,
@@ -87,7 +88,10 @@ export async function gatherInput(
   };
 }
 
-/** Finds `RescueInput.pageserverCommit`. */
+/**
+ * The pageserver's last commit (`RescueInput.pageserverCommit`). `restore` needs it to check that partial segments in remote storage
+ * continue the pageserver's WAL.
+ */
 async function commitForRestore(observed: Observed, signal: AbortSignal) {
   const { rescue } = observed;
   if (rescue?.phase !== 'Probing' || !rescue.readsPartialSegments) return undefined;
@@ -104,8 +108,8 @@ export function lastCommitOf(
 }
 
 /**
- * The baseline that the rescue works with. Only a new plan may choose between two conflicting histories. A rescue that
- * is under way was decided before the second history was known.
+ * The baseline that the rescue works with. If two histories conflict, a new plan proposes one of them. A rescue that is already under way
+ * does not choose, because it was decided before the second history was known.
  */
 function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
@@ -153,8 +157,8 @@ export function judgeRest(
 }
 
 /**
- * Whether the rescue may have to exclude a member. In pods with `restore`, that happens only where a member has neither
- * a replica nor a seal.
+ * Whether the rescue may have to send Neon's exclusion request to a member. In pods with `restore`, that is necessary only if a member has
+ * neither a replica nor a seal.
  */
 function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
   const answers = managed.map((id) => observation.get(id)?.answer);
@@ -162,8 +166,8 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * Finds `RescueInput.readers`. There are none with lasting tombstones, because looking for partial segments may need
- * exclusions, which could then not be undone.
+ * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). There are none if a safekeeper is so
+ * old that its tombstones are permanent: the search may require excluding a member, which could then not be undone.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

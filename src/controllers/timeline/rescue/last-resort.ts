@@ -7,14 +7,18 @@ import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
 import { isOverlong } from '../../../domain/rescue/rescue.ts';
 import type { Judged, ReconcileContext } from '../steps.ts';
 
-// The branch in which a timeline goes on if it cannot be rescued.
+// The last resort for a timeline that cannot be rescued: a new branch from the data that the pageserver has.
 
-/** Undefined unless the timeline's rescue is stalled, and has lasted so long that a person may give it up. */
+/**
+ * The advice to continue in a new branch. Undefined unless the timeline's rescue is stalled, and has lasted so long that a person may give
+ * it up.
+ */
 export function findLastResort(context: ReconcileContext, { verdict, rescuing }: Judged): LastResort | undefined {
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // A refusal that is final names its own way out, and a timeline that has its quorum back needs none.
+  // Do not offer the branch if the rescue is refused for good, because that refusal has its own advice. Nor is a branch needed if the
+  // timeline has its quorum back.
   const hasOtherWay =
     mayRetire(rescuing?.entry?.refusal) || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
   if (hasOtherWay || !isStalled(verdict)) return undefined;
@@ -29,7 +33,7 @@ function isStalled({ conditions }: TimelineVerdict): boolean {
   return conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
 }
 
-/** Without `lsn` the request has placeholders. */
+/** The request that creates a branch of the timeline at `lsn`. Without `lsn`, the request has placeholders for a person to fill in. */
 export function createBranch(context: ReconcileContext, lsn: Lsn | undefined): Action {
   return toPageserver(context, 'POST', 'timeline', {
     new_timeline_id: lsn === undefined ? 'NEW' : advisedBranchOf(context.timeline, lsn),

@@ -28,7 +28,10 @@ import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
 // Updates a timeline's `BranchFacts` whenever some of its WAL is given up, with or without a rescue.
 
-/** In these phases the rescue's own seeds look like a timeline that has begun again. */
+/**
+ * In these phases the rescue has created new, empty replicas (seeds). They must not be mistaken for a sign that a compute has started the
+ * timeline again.
+ */
 const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
 
 /**
@@ -40,7 +43,8 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   const known = record.branches;
   const cutLsn = findCut(observed, acted, before);
   if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
-  // A plan that was made during a conflict lists the branches of both histories, so it does not show which ones are lost.
+  // Ignore the lost branches of a plan that was made while two histories were in conflict. Such a plan lists the branches of both
+  // histories, so it does not show which ones are lost.
   const planned = before?.conflict === undefined ? (observed.status.rescue?.lostBranches ?? []) : [];
   const extend = (facts: BranchFacts) => {
     const rescued = withResult(observed, facts, acted.rescuing?.entry);
@@ -73,9 +77,9 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * Stores the furthest branch point as the baseline's `owedLsn`. While a member does not respond, the others could elect
- * a compute that writes past that point, and hides the loss. A rescue does not need this, because its plan lists the
- * branches.
+ * If a branch begins after the pageserver's position, stores the highest such branch point as the baseline's `owedLsn`: the WAL must once
+ * have reached it. Otherwise, while a member is down, the others could elect a compute that writes past that LSN, which would hide that the
+ * original WAL is lost. During a rescue this is not needed, because the rescue's plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -108,11 +112,12 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
 }
 
 /**
- * The *cut*: the LSN after which this reconcile has given up WAL, or has found it replaced. Undefined if there is none.
+ * Finds the *cut*: the LSN after which the timeline's earlier WAL is gone, because this reconcile has given it up or has found it
+ * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Store no cut without `spec.pageservers`. If pageservers are named much later, their list would have branches of the
-  // new history, which are not in doubt.
+  // Without `spec.pageservers`, store no cut, because the branches cannot be listed. If pageservers were added to the spec much later,
+  // branches that were created from the new history since would wrongly be put in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
   // When a conflict ends, cut where the two histories diverge. The pageserver may have switched between them at each
   // crash, so a branch after that LSN may belong to either.
@@ -127,8 +132,8 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which a new compute may have written past a branch point, before the operator could read the returning
- * members.
+ * The LSN at which a new compute was elected while some members were down, if that lies before a known branch point. The compute may have
+ * overwritten the WAL that the branch begins in.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -140,8 +145,8 @@ function possibleCut(
 }
 
 /**
- * The LSN at which the timeline began again, if that was before its first baseline was stored, and an old disk now
- * shows it.
+ * The LSN at which the timeline was started again, if that happened before the operator stored its first baseline. The operator learns of
+ * it only when an old disk returns whose replica begins earlier.
  */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
@@ -151,8 +156,8 @@ function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: B
 }
 
 /**
- * The LSN up to which a person's decision keeps the WAL. Undefined if a rescue's plan has already listed the branches
- * after it.
+ * The LSN after which a person's decision gives up the WAL. Undefined if a rescue's plan has already listed the branches that begin after
+ * that LSN.
  */
 function cutByPerson(
   { rescue, record }: Observed,
@@ -160,8 +165,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // Cut only the first time that a forced copy is planned. The same plan is made in every reconcile until the pod
-  // restarts.
+  // Return the LSN only in the first reconcile that plans the forced copy. Every reconcile makes the same plan until the pod restarts, and
+  // the cut must be stored only once.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -188,8 +193,8 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // If the new history repeats a term, and the pageserver has not moved since the plan, it has read none of that
-    // history. The cut is then no earlier than its position.
+    // If the new history reuses an old term, and the pageserver has not moved since the rescue was planned, the pageserver has read none of
+    // the new history. The old WAL is then intact at least up to the pageserver's position.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -200,8 +205,8 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // Cut at a new compute's first term, even if that does not contradict the baseline. The plan's lost branch points may
-  // lie after the baseline's end.
+  // Return the LSN at which a new compute's first term begins, even if that does not contradict the baseline. The branches that the plan
+  // lists as lost may begin after the baseline's end.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -213,8 +218,8 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds the branches that the timeline's last rescue has lost. A lost branch also lists itself as lost, because Neon can
- * detach it from its ancestor.
+ * Adds the branches that were lost in the timeline's last rescue. If this timeline is itself a lost branch, that is stored in its own facts
+ * too, because Neon can detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -229,8 +234,8 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * The branches that a rescue which has just ended neither loses nor keeps. A compute has written past their branch points, and nothing
- * proves that it is the old one.
+ * The branches for which it is unknown, at the end of a rescue, whether they are lost. A compute has written past their branch points. They
+ * are intact if that is the compute from before the loss, but nothing proves that it is.
  */
 function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
@@ -241,9 +246,9 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
 }
 
 /**
- * Judges the branches that begin after `cutLsn`, where WAL was given up. A branch is lost if it was seen before the new
- * history reached its branch point, as the `planned` ones were. The other branches are in doubt, up to those in the pageserver's first list after
- * the cut. Branches that appear later belong to the new history.
+ * Decides for each branch that begins after `cutLsn`, the LSN after which WAL was given up, which history it belongs to. A branch is lost
+ * if it existed before the new history reached its branch point; that is true of all branches in `planned`. Any other branch that the
+ * pageserver lists at its first reading after the cut is in doubt. Branches that appear later belong to the new history.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

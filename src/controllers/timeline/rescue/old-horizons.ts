@@ -7,9 +7,9 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks as void each `peer_horizon_lsn` that comes from a history which a rescue has given up. A `restore` without the
- * baseline would otherwise take all replicas for hollow, and seal its own. If a request fails, the next reconcile
- * repeats it.
+ * Marks each replica's `peer_horizon_lsn` as invalid if it comes from a history that a rescue has given up. Such a value lies past the end
+ * of the WAL. A `restore` that does not have the baseline would conclude that all replicas are hollow, and seal the replica in its own pod.
+ * If a request fails, the next reconcile repeats it.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -35,8 +35,8 @@ export async function voidOldHorizons(
 }
 
 /**
- * Whether the timeline still ends where the rescue has left it. Once it has gone on, a `peer_horizon_lsn` past its end
- * may show a new loss, and must stay.
+ * Whether the timeline's WAL still ends where it did when the rescue ended. Once new WAL has been written, a `peer_horizon_lsn` past the
+ * end may be the sign of a new loss, and must not be changed.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (

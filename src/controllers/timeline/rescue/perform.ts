@@ -18,7 +18,10 @@ export type Change = Exclude<
   { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'CannotProbe' | 'MoveAway' | 'Reopen' }
 >;
 
-/** Performs a step, which may safely be repeated. Returns the rescue as it has to be stored; throws a Failure. */
+/**
+ * Carries out one step of a rescue. Each step may safely be repeated. Returns the rescue's new state, which the caller has to store. Throws
+ * a Failure if the step fails.
+ */
 export async function perform(observed: Observed, rescue: Rescue, step: Change, signal: AbortSignal): Promise<Rescue> {
   const { timeline, observation } = observed;
   const clientOf = (id: SafekeeperId) => clientIn(observed, id);
@@ -45,8 +48,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // Reset the replica's generation before the exclusion. A tombstone refuses every generation up to that of the
-      // exclusion, and an exclusion cannot have a lower generation than the replica.
+      // Set the replica's generation to 0 before excluding it. The exclusion must have at least the replica's generation, and its tombstone
+      // then refuses every generation up to that one. With a higher generation, the tombstone would refuse the replica that the rescue
+      // creates next.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -82,8 +86,8 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 }
 
 /**
- * Forces an upload by changing the tenant's `checkpoint_timeout`. The value to put back is stored first. If another timeline's
- * rescue has changed the setting, that rescue puts it back.
+ * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call only returns the current value for storing,
+ * so that it can be put back later. If the rescue of another timeline has already shortened the setting, that rescue puts it back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;
@@ -104,7 +108,10 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
   return rescue;
 }
 
-/** Lowers the seed's start for the comparison, because a safekeeper reads no WAL before it. */
+/**
+ * Compares the WAL in remote storage with the pageserver's, reading it through a new, empty replica (a seed). The seed's start LSN is
+ * lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
+ */
 async function compareThroughSeed(
   observed: Observed,
   { id, lsn, remoteLsn }: Extract<Change, { kind: 'CompareRemoteWal' }>,

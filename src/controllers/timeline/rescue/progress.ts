@@ -29,7 +29,7 @@ import { disksLost } from '../../../domain/next-steps/lost-quorum.ts';
 import { addressOf } from '../advise.ts';
 import { NO_COMMAND, storeCommand } from '../../../api/command.ts';
 
-// How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
+// Builds a reconcile's result for a rescue that is planned, under way or ended, and for a timeline that is retired.
 
 /** A step that the rescue has taken, and the rescue's state after it. */
 export interface Shown {
@@ -44,7 +44,10 @@ interface Offer {
   readonly entry: RescueEntry;
   readonly decision: string;
   readonly obstacle: Obstacle | undefined;
-  /** The value of a rescue annotation that does not begin this plan. */
+  /**
+   * The value of the annotation `safekeeper.dev/rescue`, if it is set but does not match this plan. The message tells the user that it was
+   * ignored.
+   */
   readonly ignored: string | undefined;
   readonly handled: string | undefined;
 }
@@ -60,8 +63,8 @@ const POLL_MS_EACH = 20;
  */
 const RESTART_POLL_MS_EACH = 100;
 /**
- * If a phase lasts longer than this, a person should look at it, and it no longer holds back the restarts of other
- * rescues.
+ * If a phase of a rescue lasts longer than this, the status asks a person to look at it. Other rescues then stop waiting for this one
+ * before they restart pods.
  */
 const PHASE_MS_MAX = 3 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
@@ -77,7 +80,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // The status offers only the rescue, even where `force-donor` could copy the survivor.
+  // Where the rescue is the only way that the status offers, the message describes the loss instead of quoting the ordinary plan.
+  // `force-donor` is not offered beside a rescue, even if it could copy the survivor.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -137,8 +141,8 @@ export function inProgress(
 }
 
 /**
- * The baseline that begins with this phase, if any. If there was a conflict, the decision resolves it in favour of the
- * history that the plan has proposed.
+ * The timeline's new baseline, if this phase of the rescue sets one. If two histories were in conflict, the person's decision has chosen
+ * the one that the plan proposed.
  */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
@@ -236,7 +240,10 @@ function isOverdue(input: RescueInput, rescue: Rescue): boolean {
   return isOverlong(input, rescue) || (isUnderWay(rescue) && msInPhase(input, rescue) >= PHASE_MS_MAX);
 }
 
-/** Whether other rescues should hold their restarts for this one. A branch that waits for its ancestor must not delay that ancestor. */
+/**
+ * Whether this rescue will soon need a pod's restart, so that other rescues should delay theirs and share it. False for a branch that waits
+ * for its ancestor, because the ancestor's rescue would then wait for the branch in turn.
+ */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');
   return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Finalizing', 'Seeding'].includes(phase);

@@ -19,10 +19,16 @@ type Asking = Pick<Observed, 'cluster' | 'timeline' | 'record'>;
 
 /** The pageserver's response if it has no commit up to an LSN. */
 const HAS_NO_COMMIT = 412;
-/** For a whole comparison. It takes up to 450 requests, and the safekeeper asks remote storage for each. */
+/**
+ * The time limit for a whole comparison. A comparison takes up to 450 requests, and the safekeeper reads from remote storage for each of
+ * them.
+ */
 const TIMEOUT_MS = 120_000;
 
-/** The commit that remote WAL must have, to be read from `position` on. Throws a Failure if the pageserver may respond later. */
+/**
+ * The pageserver's last commit before `position`. The WAL in remote storage is used from `position` on only if it has that same commit.
+ * Throws a Failure if the pageserver gives no answer now, but may later.
+ */
 export async function findPageserverCommit(
   { cluster, timeline }: Asking,
   position: Lsn,
@@ -32,15 +38,16 @@ export async function findPageserverCommit(
   const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
   const times = await shard?.client.timesOf(shard, timeline.timelineId, position, signal, limits.fingerprintTimeoutMs);
   if (times?.status === HAS_NO_COMMIT) return 'None';
-  // Any other error may pass, for example while the tenant is attached again. It must not cost the remote WAL.
+  // Throw for any other error, so that the request is repeated. The error may be temporary, for example while the tenant is attached again,
+  // and must not make the rescue give up the WAL in remote storage.
   if (times?.status !== 200)
     throw new Failure('UnexpectedAnswer', 'the pageserver does not report the time of its last commit');
   return times.lastCommitUs ?? 'Unknown';
 }
 
 /**
- * Whether the WAL that a safekeeper reads from remote storage continues the pageserver's at `position`. Throws a Failure if the
- * pageserver, the safekeeper or remote storage may respond later.
+ * Whether the WAL in remote storage, as a safekeeper reads it, continues the pageserver's WAL at `position`. Throws a Failure if the
+ * pageserver, the safekeeper or remote storage gives no answer now, but may later.
  */
 export async function compareRemoteWal(
   asking: Asking,
@@ -66,7 +73,8 @@ export async function compareRemoteWal(
   if (commit === 'Unknown') return 'Unknown';
   if (commit !== 'None') {
     const last = await compareLastCommit(asking, { ...range, readByte }, position, commit, signal);
-    // WAL that a rescue or a compute has begun at this position has no commit before it.
+    // If a rescue or a compute has started the timeline again at this position, the WAL has no earlier commit to compare. Only the check
+    // for a record boundary below applies then.
     const beginsHere = last.lsn === position && isAtStart(position, asking.record.positions.baseline?.startLsn);
     if (!beginsHere) return last.continuity;
   }

@@ -190,8 +190,8 @@ function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefine
 }
 
 /**
- * Whether `autoRescue` may act. `cancel` or an unclear value in the annotation stops it for as long as the annotation
- * is on the object, also if Git has restored it.
+ * Whether `autoRescue` may start a rescue. It may not while the annotation `safekeeper.dev/rescue` says `cancel`, or has a value that
+ * cannot be parsed. That holds even for an old annotation that a GitOps tool has put back.
  */
 function allowsAutoRescue({ cluster, object }: Observed): boolean {
   const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
@@ -199,8 +199,9 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the plan, and compares the annotation with it. An annotation for another plan is marked as handled, so that it
- * cannot begin a later plan. The handled value goes into the id, so the plan is then made again.
+ * Makes the rescue's plan, and compares the person's annotation with it. An annotation that names another plan is marked as handled, so
+ * that it cannot start a later plan. In that case the plan is made a second time, because its id is derived from the last handled
+ * annotation.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
@@ -214,9 +215,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. A plan's `lostBranches` can include branches whose branch point a
- * crashed pageserver lacks only for a moment. So once the baseline knows of another history, only the branches that
- * `BranchFacts` has as lost are carried over.
+ * The stored plan, as input for the next plan. The stored plan may list a branch as lost only because a pageserver had crashed, and had not
+ * yet read up to the branch point again. So if the baseline shows a second history, a branch is carried over only if `BranchFacts` confirms
+ * that it is lost.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -247,8 +248,8 @@ function entryOf(
 }
 
 /**
- * The step that a rescue may take while `veto` holds it back. Even during a pause it undoes its temporary changes, and
- * can be cancelled.
+ * The step that a rescue may take although `veto`, such as a pause, forbids it to go on. Even then the rescue undoes its temporary changes,
+ * and a person can cancel it.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

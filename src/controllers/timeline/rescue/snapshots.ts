@@ -6,8 +6,8 @@ import type { SafekeeperPod } from '../../access/discovery/pods.ts';
 type Pod = Partial<Pick<SafekeeperPod, 'sealed' | 'hasRestore'>> | undefined;
 
 /**
- * What the pods report about outdated replicas that `restore` has moved to quarantine and sealed. This file calls them
- * snapshots.
+ * What the pods report about the outdated replicas that `restore` has moved to quarantine and replaced by a seal. The function's name calls
+ * them snapshots, because they typically come from a volume that was rolled back.
  */
 export function findSnapshots(
   pods: ReadonlyMap<SafekeeperId, Pod>,
@@ -30,8 +30,9 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 }
 
 /**
- * Whether the pod may have a replica of this timeline in quarantine that it does not report. A report that is cut short
- * lists the seals with such a replica first.
+ * Whether the pod may have a replica of this timeline in quarantine without reporting it. That is possible if the pod has no `restore`, or
+ * if its report was truncated. A report lists the seals that have a quarantined replica first, so a truncated report hides one only if its
+ * last entry still has one.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

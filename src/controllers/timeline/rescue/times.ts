@@ -37,8 +37,8 @@ export async function findTimes(
   }
   const span = withReplacedSpan(record.positions.baseline, baseline).replacedSpan;
   if (span === undefined) return times;
-  // Both histories share the WAL before the span, so the pageserver knows when it was committed, whichever history it
-  // has.
+  // Ask the pageserver for the time of the last commit before the replaced WAL. Both histories are the same up to there, so it does not
+  // matter which of them the pageserver has.
   const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
   return {
     ...times,
@@ -48,8 +48,8 @@ export async function findTimes(
 }
 
 /**
- * Whether the plan loses exactly this span. If not, it gives up the other history, or both, and the time at which that
- * other history ended is unknown.
+ * Whether the plan gives up exactly this range of replaced WAL. If not, the plan gives up the newer history, or both, and it is not known
+ * when the last lost commit was made.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;

@@ -31,8 +31,8 @@ export function describeRetirement({ refusal }: RescueEntry): string {
 }
 
 /**
- * Tells the reader that the annotation was ignored. For a malformed value this note comes before the message, so that
- * it survives if a long message is cut.
+ * Adds a note to the message that the rescue annotation was ignored. For a malformed value the note comes first, so that it is not lost if
+ * a long message is cut.
  */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
