@@ -60,7 +60,7 @@ export async function openProposal(
     );
   }
   if (!proposal.forced && decision.verb === 'force-donor') {
-    throw refused(`the proposal for ${what} is safe, nothing needs to be forced: approve it`);
+    throw refused(`the proposal for ${what} is safe, so nothing needs to be forced: approve it`);
   }
   if (id !== undefined && id !== proposal.id) {
     throw refused(`the open proposal for ${what} is ${proposal.id}, not ${id}: check it, then decide again`);
@@ -130,8 +130,8 @@ async function readAgain(client: KubeClient, shown: OpenProposal, signal: AbortS
 function unnoticed({ metadata }: SafekeeperTimeline): Failure {
   return new Failure(
     'DeadlineExceeded',
-    `this proposal for timeline ${metadata.name} was decided once before. The operator has not noticed ` +
-      `the withdrawal of that decision within ${limits.noticeTimeoutMs / 1_000} s: is it running? Then decide again`,
+    `this proposal for timeline ${metadata.name} was decided once before, so the old annotation was removed first. The operator has not noticed ` +
+      `that within ${limits.noticeTimeoutMs / 1_000} s: is it running? When it is, run this command again`,
   );
 }
 
@@ -141,7 +141,7 @@ export async function obstacles(session: Session, timeline: SafekeeperTimeline):
   const stalled = findCondition(cluster?.status?.conditions, 'Stalled');
   return [
     ...(findCondition(timeline.status?.conditions, 'Paused')?.status === 'True'
-      ? [`Recovery of ${timeline.metadata.name} is paused: it runs when the pause ends.`]
+      ? [`Recovery of ${timeline.metadata.name} is paused: your decision is carried out when the pause ends.`]
       : []),
     ...(stalled?.status === 'True' && stalled.reason === 'StormBrake'
       ? [`The cluster starts no recovery at present. ${printable(stalled.message)}`]

@@ -34,7 +34,7 @@ export async function drain(
       return;
     }
     await write(session, cluster, { drain: others });
-    console.print(`${title} changed: safekeeper ${safekeeper} keeps its other timelines`);
+    console.print(`${title} changed: safekeeper ${safekeeper} keeps the timelines that have not moved yet`);
     return;
   }
   const affected = await survey(session, cluster, safekeeper, to);
@@ -80,7 +80,7 @@ function refuseUnlessPossible(
     throw refused(`safekeeper ${safekeeper} is unreachable. If it is gone for good, use \`${replace}\``);
   if (configured < timelines)
     throw refused(
-      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost. Stop it for good, and use \`${replace}\``,
+      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Their computes could go on using that safekeeper after the move, and commits would be lost. Stop the safekeeper for good, and use \`${replace}\``,
     );
   if (spec.storageController === undefined)
     throw refused('only the storage controller can change the members of these timelines: set spec.storageController');

@@ -49,13 +49,13 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     ...replicas.map(printable),
     `Safekeeper ${recipient} is restored from safekeeper ${donor}. That gives up the WAL that the donor lacks:`,
     `  ${describeLoss(walLostBytes)}.`,
-    'It may include acknowledged commits. If possible, bring a lost disk back instead.',
+    'That WAL may include acknowledged commits. If possible, bring a lost disk back instead.',
     'Check these first (docs/runbooks/lost-timelines.md):',
-    '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
+    '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop the compute.',
     '  Remote storage may have that WAL:',
     `    ${commandOf({ kind: 'InspectRemoteStorage' }, { ...ANYWHERE, timeline: timeline.spec })}`,
     pageserverLsn === undefined
-      ? `  No pageserver was asked (spec.pageservers). The timeline is unusable afterwards if one has WAL beyond ${printable(donorEnd)}.`
-      : `  The pageserver, at ${printable(pageserverLsn)}, can go on from the donor. The command rescue also looks at remote storage.`,
+      ? `  No pageserver was asked (spec.pageservers). The timeline is unusable afterwards if a pageserver has WAL beyond ${printable(donorEnd)}.`
+      : `  The pageserver, at ${printable(pageserverLsn)}, can continue with the donor's WAL. The command rescue would also look for WAL in remote storage.`,
   ];
 }

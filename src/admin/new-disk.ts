@@ -49,7 +49,7 @@ export async function giveNewDisk(session: Session, id: number, flags: NewDiskOp
   if (disk.claimUid !== first.disk.claimUid)
     throw refused(`claim ${disk.claim} was replaced meanwhile, nothing was deleted`);
   if (disk.acceptsLoss === true && first.disk.acceptsLoss !== true)
-    throw refused(`timelines need claim ${disk.claim} now, nothing was deleted`);
+    throw refused(`claim ${disk.claim} may now have the last copy of some commits, so nothing was deleted`);
   if (flags.yes !== true) await requireOperator(session);
   const store = (order: OrderedDisk | undefined) =>
     client.mergePatch(
@@ -94,7 +94,8 @@ async function decide(
     const { why, reason } = step;
     if (reason !== 'NotSilent') throw refused(why + alternativeTo(session, facts, step));
     await requireOperator(session);
-    if (clock.monotonicMs() >= endMs) throw refused(`${why}. If it is older than this command, upgrade it`);
+    if (clock.monotonicMs() >= endMs)
+      throw refused(`${why}. If the operator is of an older release than this command, upgrade the operator`);
   }
 }
 
@@ -107,7 +108,7 @@ function alternativeTo(
   const { view, id, outage } = facts;
   const quoted = (action: Action) => `\`${commandOf(action, { namespace, cluster: view.name, connectionArguments })}\``;
   if (outage?.remedy === 'GiveUpDisk' && reason === 'Indispensable')
-    return `. If it never returns, give up the commits that only it has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
+    return `. If the safekeeper never returns, give up the commits that only its disk has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
   if (reason !== 'MajorityOnOneNode' && reason !== 'MajorityInOneZone') return '';
   const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
   return `, or accept that with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
@@ -178,7 +179,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
     ...(disk.acceptsLoss === true
       ? [
           `Commits that no other disk has may be lost: ${whyIndispensable(facts.view, facts.id)}.`,
-          'Make sure that its machine stays off. Keep computes and pageservers running: they may have those commits.',
+          'Make sure that the machine with the old disk stays off. Keep computes and pageservers running: they may have those commits.',
         ]
       : []),
     ...(volume === undefined
@@ -189,7 +190,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
           `That volume is not bound to node ${home}. If the node is off, the taint node.kubernetes.io/out-of-service moves the pod with its data.`,
         ]
       : []),
-    `Its pod will be deleted${isDown ? ` without waiting for node ${home} to confirm that it has stopped` : ''}. ${disk.acceptsLoss === true ? 'The new pod seals the timelines that it cannot copy safely, and the status names the next step.' : 'The new pod copies from the other safekeepers, and commits pause for a moment.'}`,
+    `The safekeeper's pod will be deleted${isDown ? ` without waiting for node ${home} to confirm that the pod has stopped` : ''}. ${disk.acceptsLoss === true ? 'The new pod seals the timelines that it cannot copy safely, and the status names the next step.' : 'The new pod copies from the other safekeepers, and commits pause for a moment.'}`,
     avoided.length === 0
       ? "Kubernetes chooses the new pod's node, and a local volume then ties the pod to that node."
       : `The new pod is kept off ${avoided.join(', ')}, where other safekeepers run.`,

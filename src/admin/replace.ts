@@ -67,11 +67,13 @@ function refuseUnlessSafe(
   if (spec.replace?.some((entry) => entry.safekeeper === Number(by)) === true)
     throw refused(`safekeeper ${by} is itself being replaced`);
   if (former === undefined)
-    throw refused(`safekeeper ${safekeeper} is not in the cluster, so nobody would notice its return`);
+    throw refused(
+      `safekeeper ${safekeeper} is not in the cluster, so the operator would not notice if it started again`,
+    );
   if (successor?.reachable !== true) throw refused(`safekeeper ${by} is unreachable, or is not in the cluster`);
   if (former.reachable)
     throw refused(
-      `safekeeper ${safekeeper} still responds. Nothing keeps a compute with the old list from using it, and commits would be lost. Stop it for good first`,
+      `safekeeper ${safekeeper} still responds. A compute with the old list of safekeepers could go on using it, and commits would be lost. Stop it for good first`,
     );
   if (isUseless)
     throw refused(
@@ -128,7 +130,7 @@ function consequences(
     ...(configured > 0
       ? [
           `- If safekeeper ${safekeeper} starts again with its old disk, the storage controller deletes its old replicas, and with`,
-          '  them WAL in remote storage that the live ones need. Delete that disk, or run restore before it starts.',
+          '  them WAL in remote storage that the current replicas need. Delete that disk, or run restore on it before the safekeeper starts.',
         ]
       : []),
     '- Until a copy is complete, another lost disk may lose commits.',
@@ -137,6 +139,6 @@ function consequences(
     ...(copied > 0 || configured === 0
       ? ['Afterwards each compute needs a new list of safekeepers: status.replacement of its timeline has it.']
       : []),
-    `A new safekeeper with the id ${safekeeper} and an empty disk needs none of this.`,
+    `You can avoid all of this by starting a new safekeeper with the id ${safekeeper} and an empty disk instead.`,
   ];
 }

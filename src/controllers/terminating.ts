@@ -25,7 +25,9 @@ export function judgeTerminating(
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
   const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
   const result =
-    kind === TIMELINE_NAMES.kind ? 'the operator no longer uses this object' : 'nothing is restored any more';
+    kind === TIMELINE_NAMES.kind
+      ? 'the operator no longer uses this object'
+      : 'the operator no longer restores replicas in this cluster';
   const message = `the deletion of this object began at ${formatTimestamp(sinceMs)}${holder}: ${result}.`;
   return { kind: 'Held', message };
 }

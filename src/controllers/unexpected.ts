@@ -18,7 +18,7 @@ export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
     return `The operator has been getting an error for a minute, so ${stops}: ${describeError(error)}. It tries again by itself.`;
   }
-  return `An unexpected error in the operator, so ${stops}: ${describeError(error)}. It tries again by itself. Please report this message with the operator's log.`;
+  return `An unexpected error in the operator has occurred, so ${stops}: ${describeError(error)}. It tries again by itself. Please report this message with the operator's log.`;
 }
 
 export interface UnexpectedOptions {

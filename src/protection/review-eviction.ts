@@ -28,6 +28,6 @@ export async function reviewEviction(
   const [blocker] = blockersOf({ ...view, nowMs }, pod, 'Drain');
   if (blocker !== undefined || isDryRun) return blocker?.message;
   return (await takeTurn(client, view.pods, pod, nowMs, signal)) === undefined
-    ? 'the pods have just changed'
+    ? 'the pods have just changed, so try again'
     : undefined;
 }

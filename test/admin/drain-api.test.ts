@@ -67,14 +67,14 @@ test('drain says which timelines cannot move there', async () => {
   await prepare(CONTROLLER, '2');
   await run({ to: safekeeperId(2) });
   expect(console.warned.join('\n')).toContain(
-    '1 timeline is on safekeeper 2 already: afterwards, name another safekeeper',
+    '1 timeline is on safekeeper 2 already, and cannot move there. When the other timelines have moved, name another safekeeper',
   );
 });
 
 test.each<[string, Parameters<typeof prepare>, string]>([
   ['a safekeeper that does not answer', [CONTROLLER, '2', 3], 'replace 3 --by 4 -n '],
   ['it to one that does not answer', [CONTROLLER, '2', 4], 'safekeeper 4 is unreachable'],
-  ['what nothing keeps from answering', [CONTROLLER, '0'], 'Nothing keeps their computes from using it'],
+  ['what nothing keeps from answering', [CONTROLLER, '0'], 'Their computes could go on using that safekeeper'],
   ['without a storage controller', [{}, '2'], 'set spec.storageController'],
 ])('drain refuses %s', async (_, setting, problem) => {
   await prepare(...setting);

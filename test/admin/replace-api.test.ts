@@ -57,7 +57,7 @@ describe('replace', () => {
     const said = console.warned.join('\n');
     expect(said).toContain('Safekeeper 4 gets a copy of 20 timelines of safekeeper 3.');
     expect(said).toContain('If safekeeper 3 ever starts again, acknowledged commits may be lost.');
-    expect(said).toContain('A new safekeeper with the id 3 and an empty disk needs none of this.');
+    expect(said).toContain('starting a new safekeeper with the id 3 and an empty disk instead.');
     await run({ undo: true });
     expect(await entries()).toBeUndefined();
   });

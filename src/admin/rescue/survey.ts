@@ -89,7 +89,7 @@ export async function survey(session: Session, { targets, selector }: Choice, wa
         automatic: automaticOf(clusters),
       };
     }
-    if (isFirst) console.warn('Waiting until the operator has read what is left…');
+    if (isFirst) console.warn('Waiting until the operator has read what is left of the timelines…');
     await pauseAfterList(session, listedAtMs);
   }
 }
@@ -208,7 +208,7 @@ function noteOnWait(session: Session, id: number, pod: string | undefined, dataD
     };
   const words = ['touch', `${dataDirectory}/safekeeper-operator.start-now`];
   return {
-    problem: `The pod of ${name} waits in its restore container, whose log says for what. If that will never happen, start the safekeeper with its disk as it is.`,
+    problem: `The pod of ${name} waits in its restore container, whose log says what it waits for. If that will never happen, start the safekeeper with its disk as it is.`,
     command: commandOf({ kind: 'Exec', pod, container: 'restore', words }, session),
   };
 }

@@ -83,7 +83,7 @@ export function noticesOf(
     ObjectsRefused: when(
       creations.lastingRefusal,
       (refusal) =>
-        `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made: ${sentence(refusal)}`,
+        `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and you cannot approve or rescue them: ${sentence(refusal)}`,
     ),
     StorageControllerSilent: when(
       ownership?.lastingProblem,

@@ -57,7 +57,7 @@ async function writtenFromStart(
 export function describeRecreated({ id, timelines }: Recreated, namespace: string): string {
   const more = timelines.length > 1 ? ` and ${timelines.length - 1} more` : '';
   return (
-    `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created the replica again. It could vote ` +
+    `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created the replica again. The empty replica could vote ` +
     'before it had its WAL, which can lose commits. ' +
     describeAdvice({ text: 'Protect the cluster', action: { kind: 'Check' } }, { namespace })
   );

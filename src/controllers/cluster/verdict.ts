@@ -124,10 +124,14 @@ function judgeFaults(
   }
   if (cluster.credentialProblem !== undefined) {
     const { message } = cluster.credentialProblem;
-    return needsYou('CredentialsInvalid', `${message}. Until then the last valid credentials stay in use.`);
+    return needsYou(
+      'CredentialsInvalid',
+      `${message}. Until that is corrected, the last valid credentials stay in use.`,
+    );
   }
   const unlisted = cluster.podSearch?.problem;
-  if (unlisted !== undefined) return needsYou('InvalidSpec', `${unlisted}. Until then the known pods stay in use.`);
+  if (unlisted !== undefined)
+    return needsYou('InvalidSpec', `${unlisted}. Until that is corrected, the known pods stay in use.`);
   const { ownership } = cluster;
   if (ownership?.problem?.kind === 'Refused') {
     const message = `the storage controller refuses the operator: ${ownership.problem.message}.`;
@@ -210,14 +214,14 @@ function judgeRedundant(
 /** Remarks on a healthy cluster. */
 function notesOn(views: readonly SafekeeperView[]): string {
   const few = [
-    ' With one safekeeper a lost disk loses WAL.',
+    ' With only one safekeeper, WAL is lost if its disk is lost.',
     ' With two safekeepers no commit succeeds while one is away.',
   ];
   return few[views.length - 1] ?? '';
 }
 
 export const ID_ZERO =
-  'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0. Give new safekeepers ids from 1.';
+  'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0 toward their quorum. Give new safekeepers ids from 1.';
 
 export function describeUnavailable(count: number): string {
   return `On ${count} ${count === 1 ? 'timeline' : 'timelines'} commits have probably stopped`;
@@ -257,7 +261,7 @@ function describeAbsent(
   const others = views.filter(({ id }) => !ids.includes(id));
   const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)), outages);
   if (ids.length === 0) return unreachable;
-  const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore, whose log says what it does`;
+  const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore, whose log shows its progress or what it waits for`;
   return unreachable === undefined ? waiting : `${unreachable}, and ${waiting}`;
 }
 

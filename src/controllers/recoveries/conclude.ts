@@ -136,8 +136,8 @@ function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, i
     { ...ANYWHERE, timeline },
   );
   return isOffloaded
-    ? `${cause}: the timeline is offloaded, so bring that object back`
-    : `${cause}: have the donor upload it again, while its WAL is still on its disk, with ${reset}`;
+    ? `${cause}: the timeline is offloaded, so restore that object in remote storage`
+    : `${cause}: while the donor still has that WAL on its disk, have the donor upload it again with ${reset}`;
 }
 
 async function verify(

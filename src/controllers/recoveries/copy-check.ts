@@ -77,7 +77,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `the other members' copies of segment ${segment} differ, and that of the donor, safekeeper ${donor}, may be damaged. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
+  const message = `the other members' copies of segment ${segment} differ, and the copy on the donor, safekeeper ${donor}, may be damaged. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 

@@ -49,7 +49,7 @@ export async function withFingerprints(
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof Failure)) throw error;
-      answers.set(holder.id, { kind: 'Unknown', problem: `it does not hash its WAL: ${describeError(error)}` });
+      answers.set(holder.id, { kind: 'Unknown', problem: `it returns no digest of its WAL: ${describeError(error)}` });
       return [];
     }
   };

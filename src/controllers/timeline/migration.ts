@@ -180,7 +180,7 @@ export function waitForMigration(context: ReconcileContext, wanted: WantedMigrat
 
 function describeLaggards({ laggards }: WantedMigration): string {
   if (laggards.length === 0) return '';
-  return ` The WAL on safekeeper ${laggards.join(' and ')} is behind, and no compute is connected. Start one: it sends the missing WAL.`;
+  return ` The WAL on safekeeper ${laggards.join(' and ')} is behind, and no compute is connected. Start one: the compute sends the missing WAL.`;
 }
 
 function describe(migration: Migration, migrations: Migrations, key: ObjectKey): string {
@@ -190,7 +190,7 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
       ? `The replacement of safekeeper ${leaving} is aborted by the storage controller`
       : `The storage controller moves the timeline away from safekeeper ${leaving}, to ${target.join(', ')}`;
   if (absent.length > 0)
-    return `${what} when safekeeper ${absent.join(' and ')} responds. Without that wait, the old replica there would be deleted later, and that would also delete WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
+    return `${what} when safekeeper ${absent.join(' and ')} responds. If the timeline moved now, the storage controller would delete the old replica there later, and with it the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
   if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of the timeline.`;
   const obstacle = migrations.controllerOutage?.problem ?? migrations.objection(key);
   if (obstacle !== undefined) return `${what} when that is possible: ${obstacle}.`;

@@ -89,10 +89,10 @@ function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor'
 /** The message for a member that is not in the cluster, and so will never respond. */
 function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readonly Replica[]): string {
   if (isDeclared)
-    return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add it to the cluster.`;
+    return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add that safekeeper to the cluster.`;
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
-    ? `Safekeeper ${id} is a member by the timeline's own configuration, but not in the cluster. Add it to the cluster.`
+    ? `Safekeeper ${id} is a member according to the timeline's membership configuration, but not in the cluster. Add it to the cluster.`
     : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
 }
 
@@ -141,7 +141,7 @@ function waitForEvidence(
     const why = cluster.safekeepers.get(id)?.disk.lastProbeError(timeline) ?? 'it has left the cluster';
     return `safekeeper ${id} shows that it can read its WAL (${why})`;
   });
-  const condition = awaited.length === 0 ? 'it reports the free space of its disk' : awaited.join(' and ');
+  const condition = awaited.length === 0 ? 'the safekeeper reports the free space of its disk' : awaited.join(' and ');
   return {
     kind: 'Wait',
     reason: 'WaitingForWitnesses',

@@ -46,7 +46,7 @@ export async function findStaleInput(
   if (timelineNow === undefined || isGone(timelineNow, object.metadata.uid)) return 'the timeline was deleted';
   const own = changeOf('timeline', timelineNow, parseTimelineSpec(timelineNow), spec, clock);
   if (own !== undefined) return own;
-  return isShown(timelineNow) ? undefined : 'another operator has taken this recovery over, or finished one';
+  return isShown(timelineNow) ? undefined : 'another operator has taken this recovery over, or has already finished it';
 }
 
 function changeOf(

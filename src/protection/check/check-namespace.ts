@@ -188,7 +188,8 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const title = `Safekeepers in namespace ${namespace}: ${namePods(pods)}`;
   const noCluster = (advice: Advice): Finding => ({
     reason: 'NoCluster',
-    message: 'They have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, which can lose commits.',
+    message:
+      'These safekeepers have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, which can lose commits.',
     advice,
   });
   const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
@@ -201,8 +202,8 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   if (!parsed.ok || parsed.value.source.kind !== 'pods') {
     const text =
       parsed.ok || usual === undefined
-        ? 'Give them a label that no other pod has'
-        : `Write one: ${parsed.error.message}`;
+        ? "Give the safekeepers' pods a label that no other pod has"
+        : `Write a SafekeeperCluster by hand: ${parsed.error.message}`;
     return { title, manifests: [], findings: storeFindings([noCluster({ text })], { name, namespace }) };
   }
   const view = { name, namespace, spec: parsed.value, status: {}, identities: [], pods };

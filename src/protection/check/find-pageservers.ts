@@ -12,7 +12,7 @@ const DEFAULT_PORT = 9898;
 
 /** Explains the risk of `autoRescue`, which is off in the spec that `check` proposes. */
 export const AUTO_RESCUE_NOTE =
-  'If you turn on pageservers.autoRescue, the operator rescues a timeline whose quorum is lost without asking you, provided that it was idle and no known commit is given up. A lost volume that is found after a rescue cannot be used again.';
+  'If you turn on pageservers.autoRescue, the operator does not ask you before it rescues a timeline whose quorum is lost, provided that the timeline was idle and no known commit is given up. A lost volume that is found after a rescue cannot be used again.';
 
 function isPageserver({ name, command = [], ports = [] }: Container): boolean {
   return (

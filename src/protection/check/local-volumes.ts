@@ -49,7 +49,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>
-        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe". An entry whose name ends in .tail has WAL that a compute has overwritten, perhaps with lost commits: see docs/guides/restore.md#tails.`,
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each of them once the status of its timeline says "Safe". An entry whose name ends in .tail has WAL that a compute has overwritten, perhaps with lost commits: see docs/guides/restore.md#tails.`,
     ),
   ];
 }

@@ -58,7 +58,7 @@ async function forPolicies(client: KubeClient, evidence: Evidence, signal: Abort
     const settings = { runAsUser: NEON_USER };
     if ((await tryWith(next, { ...spec.protection, ...settings })).kind !== 'Admitted')
       return { finding: restoreRefused(evidence, of, next, first.message) };
-    const note = `A policy refuses root, and the pods name no user. So the spec sets runAsUser to ${NEON_USER}, the user of Neon's image. Change that if your safekeepers run as another user.`;
+    const note = `An admission policy refuses containers that run as root, and the pods name no user for the restore container to run as. So the spec sets runAsUser to ${NEON_USER}, the user of Neon's image. Change that if your safekeepers run as another user.`;
     return { settings, note };
   }
   return {};
@@ -108,6 +108,6 @@ async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortS
 
 async function forIds(_client: KubeClient, { identities }: Evidence): Promise<Tailoring> {
   const note =
-    'A safekeeper has id 0. Replace it before you turn on membership generations: computes that use them do not count it.';
+    'A safekeeper has id 0. Replace it before you turn on membership generations: computes that use generations ignore a safekeeper with that id.';
   return identities.some(({ id }) => id === 0) ? { note } : {};
 }

@@ -60,7 +60,7 @@ export function whyHoldsUpOthers(view: SuccessorView, pod: Pod): Objection | und
   if (isReady(pod) && startsAlone) return undefined;
   const why = isReady(pod) ? 'its restore container may wait for those pods' : 'it is not ready now';
   return {
-    message: `its OrderedReady StatefulSet would create the later pods only when this one is ready, and ${why}`,
+    message: `its OrderedReady StatefulSet would create the pods with higher numbers only when this pod is ready, and ${why}`,
     advice: { text: 'Repair that safekeeper first' },
   };
 }

@@ -142,7 +142,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   WitnessAway: {
     ask: (view, pod) =>
-      absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers, and one is away',
+      absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers, and one of them is down',
     except: [...ORDERED, ...PLAIN, 'Adopt'],
     isPassing: true,
   },

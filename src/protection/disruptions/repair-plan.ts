@@ -40,8 +40,8 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After this many restarts for a cause in `GUESSES` have not helped, the safekeeper is not restarted for that cause again, even if the
- * problem now shows on another timeline.
+ * After this many restarts for a cause in `GUESSES` have not helped, the delay before the next restart (the backoff) also applies if the
+ * same problem shows on another timeline of the safekeeper.
  */
 const GUESSES_MAX = 2;
 

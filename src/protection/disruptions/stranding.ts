@@ -56,7 +56,9 @@ function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
 
 function ofReferences({ missingReference }: Site): Obstacle[] {
   const message = `the new pod would not start without ${missingReference}`;
-  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create it' }, isCertain: true }];
+  return missingReference === undefined
+    ? []
+    : [{ message, advice: { text: 'Create what is missing' }, isCertain: true }];
 }
 
 function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstacle[] {

@@ -125,7 +125,7 @@ function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
     .map((pod) => evidence.owners?.get(pod)?.workload)
     .find((workload) => (workload?.spec.replicas ?? 1) > knownCount);
   if (short === undefined) return [];
-  const message = `Workload ${short.metadata.name} has only ${knownCount} of ${short.spec.replicas} pods, so timelines may have a member that was never seen.`;
+  const message = `Workload ${short.metadata.name} has only ${knownCount} of ${short.spec.replicas} pods, so timelines may have a member that the operator has never seen.`;
   return [
     finding('PodMissing', message, { text: 'See why the next pod is refused', action: { kind: 'ListRefusals' } }),
   ];
@@ -177,7 +177,7 @@ function checkAbsence(evidence: Evidence): Finding[] {
   const message = `Cannot check ${nameAll('safekeeper', absent)} without a pod that is scheduled on a node.`;
   if (absent.length > 0) return [finding('Undetermined', message, { text: 'The condition Ready says why' })];
   const silent = ids.filter((id) => status.safekeepers?.some((each) => each.id === id && !each.reachable) === true);
-  const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, so a pod that refills its disk might get none either.`;
+  const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, so a pod that has to refill its disk might get no response either.`;
   return silent.length === 0 ? [] : [finding('Undetermined', silence, { text: 'The condition Ready says why' })];
 }
 
@@ -259,7 +259,7 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so under the guard it would create a broken pod again in the old version.`,
+        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so with guardRollouts it would create a broken pod again from the old template, and the rollout would never end.`,
         { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),

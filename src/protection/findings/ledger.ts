@@ -16,7 +16,7 @@ const READING_REVISION = 2;
  */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
-  const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, restore could then miss a rolled-back volume.`;
+  const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, restore needs those positions to notice that a volume was rolled back.`;
   if (findCondition(status.conditions, 'RecordsIncomplete') !== undefined) {
     const message = `The operator cannot write the ConfigMaps with the timelines' positions. ${risk}`;
     return [finding('RecordsIncomplete', message, { text: 'The condition RecordsIncomplete says why' })];

@@ -174,7 +174,7 @@ function webhookNotCalled(evidence: Evidence, byPolicy = false): Finding {
         'WebhookUnavailable',
         `${effect}: the webhook's certificate expired at ${formatTimestamp(certificateExpiresAtMs)}.`,
         {
-          text: `Renew the certificate in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret`,
+          text: `Renew the certificate in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret, so that the operator issues a new certificate`,
         },
       )
     : finding('WebhookUnavailable', `${effect}: the API server did not reach the webhook in a dry run.`, {
@@ -266,7 +266,7 @@ export function pullSecretMissing(evidence: Evidence, name: string): Finding {
   return finding(
     'ImageNotPullable',
     `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have no pull secret for that image.${withheldNote(evidence)}`,
-    [copy, ...naming, { text: 'If the image needs none, set spec.protection.imagePullSecrets to []' }],
+    [copy, ...naming, { text: 'If the image needs no pull secret, set spec.protection.imagePullSecrets to []' }],
   );
 }
 

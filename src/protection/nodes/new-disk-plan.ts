@@ -157,7 +157,7 @@ function whyNotYet(facts: DiskFacts): string | undefined {
   );
   return waiting === undefined
     ? undefined
-    : `pod ${waiting.metadata.name} also has a new disk and no node yet, so both pods could land on one node`;
+    : `pod ${waiting.metadata.name} also has a new disk and no node yet, so it and this safekeeper's new pod could land on one node`;
 }
 
 /** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */

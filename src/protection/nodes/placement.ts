@@ -57,7 +57,7 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
   const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
-    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod cannot or should not run. Use a StorageClass with WaitForFirstConsumer`
+    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod cannot run, or would share a node or zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
     : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
   return err({ why, finding: reason });
 }
@@ -130,7 +130,7 @@ function whyTied(facts: DiskFacts): string | undefined {
   for (const claim of facts.otherClaims) {
     const node = nodeOfVolume(volumeOf(facts, claim), facts.nodes);
     if (node !== undefined)
-      return `claim ${claim.metadata.name} also ties the pod to node ${node}. If you do not need that claim's data, delete that claim, and create it again unless a StatefulSet does`;
+      return `claim ${claim.metadata.name} also ties the pod to node ${node}. If you do not need that claim's data, delete that claim. Then create it again, unless a StatefulSet does that for you`;
   }
   return undefined;
 }

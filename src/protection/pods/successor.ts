@@ -17,7 +17,7 @@ export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
   const common = {
     name,
     namespace,
-    // Clear `blockOwnerDeletion`, because setting it requires a permission on the owner that the operator does not have.
+    // Clear `blockOwnerDeletion`, because setting it requires a permission on the owner.
     ownerReferences: ownerReferences.map((owner) => ({ ...owner, blockOwnerDeletion: false })),
   };
   if (workload === undefined) {

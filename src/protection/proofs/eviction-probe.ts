@@ -55,7 +55,7 @@ export class EvictionProbe {
     const refusal = await client.tryEviction(PODS, at, annotations, stop).then(() => '', describeError);
     this.failures = refusal.includes(ECHO) ? 0 : this.failures + 1;
     this.dueMs = clock.monotonicMs() + (this.failures === 0 || this.failures > FAILURES_MIN ? INTERVAL_MS : RETRY_MS);
-    const problem = /^$|not found/.test(refusal) ? 'the API server did not reach it in a dry run' : refusal;
+    const problem = /^$|not found/.test(refusal) ? 'the API server did not reach the webhook in a dry run' : refusal;
     if (this.failures === 0) this.state = { kind: 'Answers' };
     else if (this.failures >= FAILURES_MIN) this.state = { kind: 'Unavailable', problem };
     if (!stop.aborted) requestReconcile();

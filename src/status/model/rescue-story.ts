@@ -55,7 +55,7 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
   const unused =
     entry.unusedRemoteLsn === undefined
       ? ''
-      : `; leaves out the remote WAL up to ${entry.unusedRemoteLsn}, which is not proven to continue the pageserver's`;
+      : `; leaves out the remote WAL up to ${entry.unusedRemoteLsn}, which is not proven to continue the pageserver's WAL`;
   return `at ${lsn}${kept}${lost}${unused}${branches}`;
 }
 
@@ -101,7 +101,7 @@ function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPar
     survivor === undefined
       ? `${from}, plus any later WAL from ${remote} or a running compute`
       : `from safekeeper ${survivor}, which is copied to the others`,
-    survivor === undefined && "remote WAL is used only if it is proven to continue the pageserver's",
+    survivor === undefined && "remote WAL is used only if it is proven to continue the pageserver's WAL",
     waitsFor !== undefined &&
       'only if the ancestor timeline gets its WAL up to the branch point back; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
@@ -144,7 +144,7 @@ function whatIsUnknown(entry: RescueEntry) {
       'how much of the lost WAL is in sealed replicas in quarantine/: the rescue uses it when their pods restart',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
-      'whether the pageserver is ahead, in which case no compute can start: set spec.pageservers',
+      'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',
   ];
 }
 
@@ -156,7 +156,7 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL`,
     pageserverLsn !== undefined &&
-      "to force an upload, the tenant's checkpoint_timeout is changed and put back; if necessary, the tenant is attached again",
+      "to force an upload, the tenant's checkpoint_timeout is changed and put back; if necessary, the tenant is attached to its pageserver again",
   ];
 }
 

@@ -11,7 +11,7 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
   const waits =
     spec.protection?.failurePolicy === 'Fail' && (status?.protection?.injection?.by ?? 'Webhook') === 'Webhook';
   const commits = waits
-    ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
+    ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until the operator is back.'
     : 'Commits do not depend on the operator.';
   const notes = listSteps(nextSteps([causeOf(cluster)])).map((step) => noteOf(step, cluster, context));
   return {

@@ -26,7 +26,7 @@ test('one safekeeper is a lawful installation, and the cluster says what that me
   const [timeline] = await world.untilTimelines('Ready', 1, isReady);
   expect(timeline?.status?.redundancy).toBe('1/1');
   const { status } = await world.untilCluster('Ready', isReady);
-  expect(status?.message).toMatch(/^Safe: 1 of 1 .* With one safekeeper a lost disk loses WAL\.$/);
+  expect(status?.message).toMatch(/^Safe: 1 of 1 .* With only one safekeeper, WAL is lost if its disk is lost\.$/);
 });
 
 test('a cluster that lists one of three members is not safe, though the one has everything', async () => {

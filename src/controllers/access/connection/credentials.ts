@@ -214,7 +214,7 @@ function parse(
         : {
             clientCertificate: attempt(
               'key',
-              'no private key in PEM that fits the certificates beside it, all of them complete',
+              'no private key in PEM that fits the client certificate, or a certificate in that Secret is incomplete',
               () => parseKeyPair({ cert: [cert], key: [key] }),
             ),
           }),

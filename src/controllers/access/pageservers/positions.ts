@@ -164,7 +164,7 @@ export class Positions {
     const problem =
       reading.problem ??
       (known === 'Inactive'
-        ? 'the pageserver has not activated it'
+        ? 'the pageserver has not activated the timeline'
         : this.options.directory.doubtAbout(timeline.tenantId));
     if (problem !== undefined) return { answer: { kind: 'Unknown', problem }, ageMs, unmovedMs: 0 };
     if (typeof known !== 'object') return { answer: { kind: 'NoTimeline' }, ageMs, unmovedMs: 0 };

@@ -74,7 +74,7 @@ export class ShardDirectory {
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
-    return `a pageserver that does not respond may have taken the tenant over (${this.problem}). If it is gone for good, take it out of spec.pageservers`;
+    return `a pageserver that does not respond may have taken the tenant over (${this.problem}). If that pageserver is gone for good, take it out of spec.pageservers`;
   }
 
   /**

@@ -101,7 +101,7 @@ const DOUBTS: Record<BranchDoubt, string> = {
   UnseenAncestor:
     'branches off WAL that the pageserver has lost. No safekeeper of this cluster has listed the parent timeline.',
   Compute:
-    "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but that could not be compared with the lost WAL.",
+    "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but the operator could not verify that this is the same WAL that was lost.",
   Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has changed from one to the other since that branch was created, a compute on the branch reads a mix of rows from both.',
 };
 

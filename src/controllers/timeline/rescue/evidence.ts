@@ -45,16 +45,16 @@ interface Tombstones {
 }
 
 /**
- * For each safekeeper, whether its tombstones are permanent (see `findLastingTombstones`). The answer is cached, so that all timelines of a
- * rescue share one request.
+ * For each safekeeper, whether its tombstones last until it is restarted (see `findLastingTombstones`). The answer is cached, so that all
+ * timelines of a rescue share one request.
  */
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * Whether a member runs a Neon so old that its tombstones keep an excluded timeline from being created again
- * (`RescueInput.hasLastingTombstones`). Safekeepers do not report that, so each is asked to pull a timeline that does not exist, with a
- * membership configuration that lacks that safekeeper. A newer Neon refuses the request as `NotMember`; that check came in the same release
- * as tombstones with a generation. An older Neon only fails to find the timeline.
+ * Whether a member runs a Neon so old that its tombstones keep an excluded timeline from being created again until the safekeeper is
+ * restarted (`RescueInput.hasLastingTombstones`). Safekeepers do not report that, so each is asked to pull a timeline that does not exist,
+ * with a membership configuration that lacks that safekeeper. A newer Neon refuses the request as `NotMember`; that check came in the same
+ * release as tombstones with a generation. An older Neon only fails to find the timeline.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,

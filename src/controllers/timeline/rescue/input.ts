@@ -166,8 +166,9 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). There are none if a safekeeper is so
- * old that its tombstones are permanent: the search may require excluding a member, which could then not be undone.
+ * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). There are none if a member runs an
+ * old Neon (`hasLastingTombstones`). The search may require excluding that member, which could then not create the timeline again without a
+ * restart.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

@@ -132,8 +132,8 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN at which a new compute was elected while some members were down, if that lies before a known branch point. The compute may have
- * overwritten the WAL that the branch begins in.
+ * The LSN of an election that the operator has not seen, if it lies before a known branch point and the pageserver has restarted since the
+ * last read. The elected compute may have started on old disks, and replaced the WAL that the branch begins in.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,

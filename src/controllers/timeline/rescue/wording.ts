@@ -17,7 +17,7 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
     : `Too few intact replicas are left (${summary(replicas)}).`;
   const ahead =
     plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
-      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so none can be copied. Accepting the replicas as they are could leave a database that does not start.`
+      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. Accepting the replicas as they are could leave a database that does not start.`
       : '';
   return what + ahead;
 }
@@ -26,8 +26,9 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
-  const why = refusal === undefined ? 'Its rescue did not end' : `The timeline cannot go on under its id (${refusal})`;
-  return `${why}. Its data stays on the pageserver for its branches.`;
+  const why =
+    refusal === undefined ? 'Its rescue could not be finished' : `The timeline cannot go on under its id (${refusal})`;
+  return `${why}. Its data stays on the pageserver, where branches of it can use that data.`;
 }
 
 /**
