@@ -31,8 +31,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have been down to a bare quorum for 15 minutes"
-            description: The next lost disk may lose acknowledged commits, and the operator has not healed them.
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have had just enough replicas to commit for 15 minutes"
+            description: The operator has not restored the missing replicas. One more lost disk may lose acknowledged commits.
             runbook: docs/runbooks/alerts.md#safekeepernextfailuremaylosecommits
         - alert: SafekeeperCommitsStopped
           expr: >-
@@ -43,7 +43,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have no reachable majority"
-            description: Their commits have probably stopped. Bring the safekeepers back.
+            description: Commits on these timelines have probably stopped. Bring the unreachable safekeepers back, with their disks.
             runbook: docs/runbooks/alerts.md#safekeepercommitsstopped
         - alert: SafekeeperDoesNotAnswer
           expr: >-
@@ -56,7 +56,7 @@ spec:
             severity: critical
           annotations:
             summary: "A safekeeper of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been unreachable for 15 minutes"
-            description: Its timelines have a replica less, and nothing is restored in its place.
+            description: Each of its timelines has one replica fewer. The operator does not restore the replicas of an unreachable safekeeper, because its disk may be intact.
             runbook: docs/runbooks/alerts.md#safekeeperdoesnotanswer
         - alert: SafekeeperClusterUnwatched
           expr: time() - max by (namespace, exported_namespace, cluster) (safekeeper_operator_last_scan_timestamp_seconds) > 300
@@ -64,7 +64,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "Nobody has looked at the safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}"
+            summary: "The operator has not read the safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}"
             description: Lost replicas are neither noticed nor restored.
             runbook: docs/runbooks/alerts.md#safekeeperclusterunwatched
         # Only an operator that works has this cache: no standby, and no leader that cannot read the clusters. One of several
@@ -78,7 +78,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "No safekeeper-operator is at work{{ with $labels.job }} for {{ $labels.namespace }}, {{ . }}{{ end }}"
+            summary: "No safekeeper-operator is at work{{ with $labels.job }} (namespace {{ $labels.namespace }}, job {{ . }}){{ end }}"
             description: Lost replicas are neither noticed nor restored.
             runbook: docs/runbooks/alerts.md#safekeeperoperatordown
         # While no operator ran, so that there are no timelines to count above.
@@ -102,7 +102,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} needs manual action: {{ $labels.reason }}"
-            description: Until then lost replicas may be neither noticed nor restored.
+            description: Until you act, the operator may neither notice nor restore lost replicas.
             runbook: docs/runbooks/alerts.md#safekeeperclusterneedsaperson
         - alert: SafekeeperTimelinesNeedAPerson
           expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_timelines_stalled) > 0
@@ -111,7 +111,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} need manual action: {{ $labels.reason }}"
-            description: The operator does not go on by itself.
+            description: The operator cannot heal these timelines until you act. Their status says what to do.
             runbook: docs/runbooks/alerts.md#safekeepertimelinesneedaperson
         - alert: SafekeeperReplicaLostForLong
           expr: time() - min by (namespace, exported_namespace, cluster) (safekeeper_operator_oldest_loss_timestamp_seconds) > 3600
@@ -120,7 +120,7 @@ spec:
             severity: warning
           annotations:
             summary: "A replica of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been lost for {{ $value | humanizeDuration }}"
-            description: Recovery has not begun, keeps failing or takes very long.
+            description: The recovery of the replica has not begun, keeps failing, or is taking very long.
             runbook: docs/runbooks/alerts.md#safekeeperreplicalostforlong
         - alert: SafekeeperClusterUnprotected
           expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_protection_findings{reason!="Undetermined"}) > 0

@@ -17,51 +17,72 @@ const ids = (description: string) =>
 
 const lossSchema = z.object({
   safekeeperId: safekeeperId().describe('The safekeeper that lacks the timelines.'),
-  lostSince: timestamp().describe('Start of the loss.').optional(),
-  processStartedAt: timestamp().describe('Start time of the process that has reported it since then.').optional(),
+  lostSince: timestamp().describe('When the loss of these replicas was first seen.').optional(),
+  processStartedAt: timestamp()
+    .describe('Start time of the safekeeper process that has been reporting the loss since lostSince.')
+    .optional(),
 });
 
 export const memberFactsSchema = z.object({
-  members: ids('Their members.'),
-  membersWhenWhole: ids('The members when all of them last had the timelines.'),
-  holders: ids('Safekeepers that have had them since then.'),
-  isConfigured: flag().describe('Whether they have a membership configuration.').optional(),
-  deletedOn: ids('Members that have responded "deleted".'),
-  isDeletedAtController: flag().describe('Whether the storage controller has reported their deletion.').optional(),
-  needsSeeds: flag().describe('Whether a rescue with seeds is planned or under way.').optional(),
-  hollow: ids('Members that lack their history.'),
-  damaged: ids('Members that lack WAL files.'),
+  members: ids('The members of these timelines: the safekeepers that should keep a replica of each.'),
+  membersWhenWhole: ids('The list of members as it was the last time that every member had these timelines.'),
+  holders: ids('Safekeepers that have had these timelines at any time since every member last had them.'),
+  isConfigured: flag().describe('Whether these timelines have a membership configuration.').optional(),
+  deletedOn: ids('Members that have responded that these timelines were deleted.'),
+  isDeletedAtController: flag()
+    .describe('Whether the storage controller has reported that these timelines were deleted.')
+    .optional(),
+  needsSeeds: flag()
+    .describe('Whether a rescue that creates seeds (new replicas without WAL) is planned or under way.')
+    .optional(),
+  hollow: ids('Members whose replicas are hollow: they lack WAL that they once had.'),
+  damaged: ids('Members whose replicas are damaged: WAL files are missing or have wrong bytes.'),
   replaced: ids('Members that were replaced, or are being replaced.'),
-  hasMoved: flag().describe('Whether their successors have had the timelines.').optional(),
-  computeHasList: flag().describe('Whether computes know the successors.').optional(),
+  hasMoved: flag()
+    .describe('Whether the safekeepers that take the place of the replaced members have received these timelines.')
+    .optional(),
+  computeHasList: flag()
+    .describe('Whether the computes have the new list of safekeepers, in which the replaced members no longer appear.')
+    .optional(),
 });
 
 const groupSchema = memberFactsSchema.extend({
   lost: atomicList(lossSchema, bounds.safekeeperCountMax)
-    .describe('Lost replicas, which the storm brake counts.')
+    .describe(
+      'Safekeepers that have lost their replicas of these timelines. The storm brake (recovery.maxLost) counts these losses.',
+    )
     .optional(),
   timelines: z
     .string()
     .max(bounds.recordCountMax * FINGERPRINT_LENGTH)
-    .describe('For each timeline the first 8 characters of the SHA-256 of tenant/timeline, in base64url.'),
+    .describe(
+      'The timelines of this group, as one string. Each timeline is written as the first 8 characters of the SHA-256 of ' +
+        'tenant/timeline, in base64url.',
+    ),
 });
 
 export const recordsSchema = z
   .object({
     groups: atomicList(groupSchema, bounds.recordGroupCountMax).describe(
-      'Timelines of which the same is known. Every set of members without a configuration has a group.',
+      'Groups of timelines that have the same members and the same state. Among timelines without a membership ' +
+        'configuration, every set of members has a group.',
     ),
     positions: atomicList(z.string().max(16_384), bounds.baselineCountMax).describe(
-      'For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal.',
+      'WAL positions of a sample of the timelines, in hexadecimal. Each entry has tenant/timeline, then the baseline ' +
+        '(the stored history, beginning with START:COMMITTED:GENERATION), then ' +
+        'ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION for each replica.',
     ),
     keepsLedger: flag()
       .describe(
-        'Whether the operator keeps the ledger up to date. When false or absent, the ledger may name timelines that were deleted.',
+        'Whether the operator keeps the ledger (its ConfigMaps that list all timelines) up to date. When false or absent, ' +
+          'the ledger may name timelines that were deleted.',
       )
       .optional(),
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })
-  .describe('What a restarted operator has to know of timelines without an object.');
+  .describe(
+    'What the operator stores about timelines that have no SafekeeperTimeline, so that it still knows them after a restart.',
+  );
 
 const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
 const FLAGS = ['isConfigured', 'isDeletedAtController', 'needsSeeds', 'hasMoved', 'computeHasList'] as const;

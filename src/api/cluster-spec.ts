@@ -65,7 +65,7 @@ const safekeeperSchema = z
     id: safekeeperId().describe("The safekeeper's own id, as GET /v1/status reports it."),
     url: text(URL_FORM).describe("Address of the safekeeper's HTTP API, as the operator reaches it."),
     peerUrl: text(URL_FORM)
-      .describe('Address at which the other safekeepers reach it. When absent, the same as url.')
+      .describe("Address at which the other safekeepers reach this safekeeper's HTTP API. When absent, they use url.")
       .optional(),
   })
   .transform(({ id, url, peerUrl }): SafekeeperAddress => ({ id: toSafekeeperId(id), url, peerUrl: peerUrl ?? url }));
@@ -77,29 +77,33 @@ const safekeepersSchema = withRule(
     holds: (safekeepers) => new Set(safekeepers.map(({ url }) => url)).size === safekeepers.length,
     message: 'must not have the same url twice: every safekeeper has its own id and address',
   },
-).describe('The safekeepers of this cluster. When absent, discovery finds them.');
+).describe('The safekeepers of this cluster. When absent, the operator finds them as spec.discovery says.');
 
 const inventorySchema = withRule(
   z.object({
     interval: duration('1s', '1h')
-      .describe('How often each safekeeper is asked for its list of timelines, which shows losses.')
+      .describe(
+        'How often the operator asks each safekeeper for its list of timelines. A timeline that is missing from a list ' +
+          'shows a lost replica.',
+      )
       .prefault('10s'),
     verifyInterval: duration('10s', '168h')
       .describe(
-        'At least how often the status of each replica is read, although the lists show no loss. The reads are spread ' +
-          'evenly over this time. Whether WAL files are missing is checked in six times this time.',
+        'The operator reads the status of each replica at least this often, even if no replica seems lost. It spreads the ' +
+          'reads evenly over this interval. Checking all replicas for missing WAL files takes six times as long.',
       )
       .prefault('1h'),
     timelines: choice(INVENTORY_MODES)
       .describe(
-        'Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only those in ' +
-          'trouble, until 24 hours after healing. None: no timeline; they are healed all the same.',
+        'Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines in ' +
+          'trouble, until 24 hours after they have healed. None: no timeline. Timelines are healed with or without an ' +
+          'object.',
       )
       .prefault('All'),
     prune: flag()
       .describe(
-        'Whether the operator removes its own objects of timelines that were deleted. It never removes objects ' +
-          'made by people, and never deletes a timeline.',
+        'Whether the operator removes the SafekeeperTimelines that it has created, once their timelines are deleted. It ' +
+          'never removes objects made by people, and never deletes a timeline.',
       )
       .prefault(true),
   }),
@@ -110,7 +114,7 @@ const inventorySchema = withRule(
     message: 'must have an interval that is not longer than verifyInterval',
   },
 )
-  .describe('How the operator finds timelines, and which of them get an object.')
+  .describe('How the operator finds timelines, and which of them get a SafekeeperTimeline object.')
   .transform(
     ({ interval, verifyInterval, ...same }): InventorySettings => ({
       ...same,
@@ -125,7 +129,7 @@ const replaceSchema = withRule(
       safekeeper: safekeeperId().describe(
         'The safekeeper that is gone for good. It must never start again with its old disk.',
       ),
-      by: safekeeperId().describe('Another safekeeper of this cluster, which gets its timelines.'),
+      by: safekeeperId().describe('The safekeeper of this cluster that takes over the timelines of the replaced one.'),
     }),
     'safekeeper',
     bounds.safekeeperCountMax,
@@ -136,15 +140,16 @@ const replaceSchema = withRule(
     message: 'must not name a successor that is replaced itself',
   },
 ).describe(
-  'Safekeepers that are gone for good. The storage controller moves timelines with a membership configuration, the ' +
-    'operator copies the others. A safekeeper that still responds is not replaced. When absent, none is.',
+  'Safekeepers that are gone for good, each with the safekeeper that takes its place. The storage controller moves ' +
+    'timelines that have a membership configuration, and the operator copies the other timelines. A safekeeper that ' +
+    'still responds is not replaced. When absent, no safekeeper is replaced.',
 );
 
 const drainSchema = withRule(
   listMap(
     z.object({
-      safekeeper: safekeeperId().describe('The safekeeper that gives up its timelines.'),
-      to: safekeeperId().describe('Another safekeeper of this cluster, which gets them.'),
+      safekeeper: safekeeperId().describe('The safekeeper whose timelines are moved away.'),
+      to: safekeeperId().describe('The safekeeper of this cluster to which the timelines are moved.'),
     }),
     'safekeeper',
     bounds.safekeeperCountMax,
@@ -155,8 +160,9 @@ const drainSchema = withRule(
     message: 'must not name a successor that is drained itself',
   },
 ).describe(
-  'Safekeepers that still run and are to be taken out of service. The storage controller moves their timelines; those ' +
-    'without a membership configuration stay. When absent, none is.',
+  'Safekeepers that still run and are to be taken out of service. The storage controller moves their timelines to ' +
+    'other safekeepers. Timelines without a membership configuration are not moved. When absent, no safekeeper is ' +
+    'drained.',
 );
 
 export const clusterSpecSchema = withRule(
@@ -174,8 +180,8 @@ export const clusterSpecSchema = withRule(
     drain: drainSchema.optional(),
     paused: flag()
       .describe(
-        'Whether the operator only observes this cluster and its timelines. The annotation ' +
-          'safekeeper.dev/paused-until, an RFC 3339 time, does the same and expires by itself.',
+        'If true, the operator only observes this cluster and its timelines, and restores nothing. For a pause that ends ' +
+          'by itself, set the annotation safekeeper.dev/paused-until to an RFC 3339 time instead.',
       )
       .prefault(false),
   }),

@@ -25,40 +25,58 @@ export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
 
 const safekeeperStatusSchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
-  url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
+  url: z.string().max(bounds.urlLengthMax).describe('The address at which the operator reaches the safekeeper.'),
   pod: patterned(OBJECT_NAME_FORM)
-    .describe('Name of its pod, if that is known. It stays while the pod is gone.')
+    .describe("Name of the safekeeper's pod, if known. The name is kept while the pod does not exist.")
     .optional(),
-  node: patterned(OBJECT_NAME_FORM).describe('The node of that pod. It stays until a new pod has one.').optional(),
-  podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
+  node: patterned(OBJECT_NAME_FORM)
+    .describe("The node of the safekeeper's pod. The last node is kept until a new pod is scheduled.")
+    .optional(),
+  podUid: patterned(OBJECT_NAME_FORM)
+    .describe("UID of the safekeeper's pod, if the safekeeper was found by spec.discovery.")
+    .optional(),
   podRestarts: count()
-    .describe("Restarts of that pod's containers before the last scan. Absent without any.")
+    .describe("How often the pod's containers had restarted before the last scan. Absent if they had not.")
     .optional(),
-  reachable: flag().describe('Whether it responded to the last scan, and its pod has not begun to end since.'),
-  verified: flag().describe('Set while it has all its replicas, and each compute streams to it.').optional(),
-  waiting: flag().describe('Set while it does not respond because restore runs first.').optional(),
+  reachable: flag().describe(
+    'Whether the safekeeper responded to the last scan (the request for its list of timelines), and its pod has not ' +
+      'begun to terminate since.',
+  ),
+  verified: flag()
+    .describe('True while the safekeeper has all its replicas, and every compute streams WAL to it.')
+    .optional(),
+  waiting: flag()
+    .describe(
+      'True while the safekeeper has not started because the init container restore is still running in its pod.',
+    )
+    .optional(),
   restarting: flag()
-    .describe('Set for at most two minutes while it is away because the operator or a drain has taken its pod.')
+    .describe(
+      'True while the safekeeper is down because the operator or a node drain has removed its pod, for two minutes at most.',
+    )
     .optional(),
-  timelines: count().describe('Timelines that it listed when it last responded.').optional(),
-  lost: count().describe('Timelines that it has lost.').optional(),
+  timelines: count().describe('Number of timelines that the safekeeper listed in its last response.').optional(),
+  lost: count().describe('Number of timelines whose replica the safekeeper has lost.').optional(),
   disk: z
     .object({
-      freeBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Free space.'),
-      capacityBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Size of the file system.'),
+      freeBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Free space in bytes.'),
+      capacityBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Size of the file system in bytes.'),
     })
-    .describe('Its disk, read once a minute. Updated when a hundredth of it has changed. Absent while it does not say.')
+    .describe(
+      "The safekeeper's disk space. The operator reads it once a minute, and updates this field when it has changed by " +
+        '1% of the disk. Absent while the safekeeper does not report it.',
+    )
     .optional(),
   lastSeen: timestamp()
-    .describe('When it last responded. Updated only when another field of this entry changes.')
+    .describe('When the safekeeper last responded. Updated only when another field of this entry changes.')
     .optional(),
 });
 
 const timelineCountsSchema = z.object({
-  total: count().describe('Timelines known.'),
+  total: count().describe('All timelines that the operator knows of.'),
   redundant: count().describe('Timelines with all their replicas.'),
   degraded: count().describe('Timelines that lack a replica.'),
-  recovering: count().describe('Timelines with a restore under way or about to start.'),
+  recovering: count().describe('Timelines of which a replica is being restored, or is about to be.'),
   blocked: count().describe('Timelines that need manual action.'),
   unavailable: count().describe('Timelines without a reachable majority. Absent when there are none.').optional(),
 });
@@ -66,36 +84,49 @@ const timelineCountsSchema = z.object({
 const healingSchema = z.object({
   by: choice(['Operator', 'Restore']).describe('Who copies: the operator, or the restore container of a pod.'),
   startedAt: timestamp().describe('When the operator first saw these copies.'),
-  restored: count().describe('Timelines that were restored since.'),
+  restored: count().describe('Number of timelines that were restored since startedAt.'),
   remaining: count().describe('Timelines that are being restored, or queued.'),
-  timelinesPerHour: count().describe('Average rate. Absent until a timeline is restored.').optional(),
-  expectedEndAt: timestamp().describe('When the last one would be restored at that rate.').optional(),
+  timelinesPerHour: count()
+    .describe('Average number of timelines restored per hour. Absent until the first one is restored.')
+    .optional(),
+  expectedEndAt: timestamp()
+    .describe('When all remaining timelines would be restored at the rate timelinesPerHour.')
+    .optional(),
 });
 
 export type Healing = z.output<typeof healingSchema>;
 
 const missingSchema = z.object({
-  count: count().describe('Number of these timelines, at least.'),
+  count: count().describe('Number of missing timelines. There may be more.'),
   names: atomicList(patterned(TIMELINE_FORM), bounds.missingCountMax).describe(
-    'The first of them, as tenant/timeline. Empty when they were lost while no operator ran.',
+    'The first few missing timelines, as tenant/timeline. Empty if they were lost while no operator ran.',
   ),
 });
 
 const maintenanceSchema = z.object({
   allowed: flag().describe(
-    'Whether a safekeeper may be stopped now. False while timelines have no replica to spare, no safekeeper responds, or the pods allow no eviction.',
+    'Whether one safekeeper may be stopped now. False while a timeline has no replica to spare, while no safekeeper ' +
+      'responds, or while the state of the pods forbids an eviction.',
   ),
-  message: message().describe('Why not, if the timelines would allow it but the pods do not.').optional(),
-  holding: count().describe('Number of these timelines.'),
-  heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe('Names of the first of them.'),
+  message: message()
+    .describe('Why no safekeeper may be stopped, if the cause lies in the pods and not in the timelines.')
+    .optional(),
+  holding: count().describe('Number of timelines that hold maintenance back because they have no replica to spare.'),
+  heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe(
+    'Names of the first few SafekeeperTimelines that hold maintenance back.',
+  ),
   needed: atomicList(safekeeperId(), bounds.safekeeperCountMax)
-    .describe('Safekeepers that these timelines cannot do without. Absent while any one may be stopped.')
+    .describe(
+      'Safekeepers that must keep running, because a timeline needs them. Absent while any one safekeeper may be stopped.',
+    )
     .optional(),
   detached: atomicList(safekeeperId(), bounds.safekeeperCountMax)
-    .describe('Safekeepers that a compute of these timelines does not stream to, or that have not caught up.')
+    .describe(
+      'Safekeepers that hold maintenance back because a compute does not stream to them, or because they have not caught up.',
+    )
     .optional(),
   gone: atomicList(safekeeperId(), bounds.safekeeperCountMax)
-    .describe('Safekeepers that a rescue has given up, so that its restarts do not wait for them.')
+    .describe('Safekeepers that were declared gone for a rescue. The pod restarts of that rescue do not wait for them.')
     .optional(),
   budget: patterned(OBJECT_NAME_FORM)
     .describe('The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.')
@@ -104,18 +135,22 @@ const maintenanceSchema = z.object({
 
 const replacementSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper that is replaced or drained.'),
-  by: safekeeperId().describe('Its successor.'),
-  timelines: count().describe('Timelines that it had when that began, or has got since.'),
-  copied: count().describe('Timelines that have moved off it, and have all their replicas again.'),
-  waiting: count().describe('Timelines whose compute has not been seen with the new list of safekeepers.'),
-  problem: message()
-    .describe('Why the storage controller has not changed the members of one of these timelines yet.')
-    .optional(),
+  by: safekeeperId().describe('The safekeeper that takes over its timelines.'),
+  timelines: count().describe(
+    'Number of timelines to move: those that the old safekeeper had when the move began, and those that it has got since.',
+  ),
+  copied: count().describe(
+    'Number of timelines that have moved off the old safekeeper, and have all their replicas again.',
+  ),
+  waiting: count().describe(
+    'Number of timelines whose compute has not yet been seen using the new list of safekeepers.',
+  ),
+  problem: message().describe('Why the storage controller has not moved one of the timelines yet.').optional(),
 });
 
 const leaseSchema = z.object({
-  namespace: patterned(OBJECT_NAME_FORM).describe('Its namespace.'),
-  name: patterned(OBJECT_NAME_FORM).describe('Its name.'),
+  namespace: patterned(OBJECT_NAME_FORM).describe('Namespace of the Lease.'),
+  name: patterned(OBJECT_NAME_FORM).describe('Name of the Lease.'),
 });
 
 /** The Lease that shows whether an operator is running. */
@@ -123,7 +158,10 @@ export type OperatorLease = z.output<typeof leaseSchema>;
 
 const startSchema = z.object({
   safekeeper: safekeeperId().describe('Id of the safekeeper.'),
-  since: timestamp().describe('When its pod was deleted for a repair, or when restore first responded in its place.'),
+  since: timestamp().describe(
+    "When the start began: when the safekeeper's pod was deleted for a repair, or when the pod's restore container " +
+      'first responded.',
+  ),
 });
 
 export type Start = z.output<typeof startSchema>;
@@ -134,7 +172,10 @@ const internalSchema = z
     provenPodDigest: z
       .string()
       .max(64)
-      .describe('Of the containers of the last pod whose restore has reached a peer.')
+      .describe(
+        'A digest of the containers of the last pod whose restore container reached another safekeeper. Pods with the ' +
+          'same containers are assumed to reach their peers too.',
+      )
       .optional(),
     places: listMap(placeSchema, 'safekeeper', bounds.safekeeperCountMax)
       .describe('Where the safekeepers last ran.')
@@ -155,31 +196,35 @@ export const clusterStatusSchema = z
       .describe('The safekeepers, as last observed.')
       .optional(),
     timelines: timelineCountsSchema.describe('Number of timelines by state.').optional(),
-    healing: healingSchema.describe('Progress of the copies. Absent while none is running or queued.').optional(),
+    healing: healingSchema
+      .describe('Progress of restoring lost replicas. Absent while no copy is running or queued.')
+      .optional(),
     missing: missingSchema
       .describe(
-        'Timelines without an object that safekeepers had and none has any more, and that nobody is known to have ' +
-          'deleted. Absent when there are none.',
+        'Timelines that have disappeared from all safekeepers, although no deletion is known. Only timelines without a ' +
+          'SafekeeperTimeline are counted here. Absent when there are none.',
       )
       .optional(),
     baselines: atomicList(patterned(BASELINE_FORM), bounds.baselineCountMax)
       .describe(
-        'Timelines without an object, each with the start of its WAL and the end of what all members had committed. ' +
-          'By these a restarted operator notices that timelines were lost everywhere and created again. Of many ' +
-          'timelines it is a sample. Growing WAL alone updates it once an hour.',
+        'For timelines without a SafekeeperTimeline: the LSN at which the WAL starts, and the LSN up to which all members ' +
+          'had committed it. A restarted operator uses these to notice a timeline that was lost on all safekeepers and ' +
+          'created again. With many timelines, only a sample is listed. If only the WAL has grown, the list is updated once ' +
+          'an hour.',
       )
       .optional(),
     records: recordsSchema.optional(),
     maintenance: maintenanceSchema
-      .describe('Whether maintenance may go on. Absent until the timelines were read.')
+      .describe(
+        'Whether a safekeeper may be stopped for maintenance. Absent until the operator has read the timelines.',
+      )
       .optional(),
     replacements: listMap(replacementSchema, 'safekeeper', bounds.safekeeperCountMax)
       .describe('Progress of spec.replace and spec.drain.')
       .optional(),
     lease: leaseSchema
       .describe(
-        'The Lease that the operator renews while it manages this cluster. Absent when it runs without leader ' +
-          'election.',
+        'The Lease that the operator renews while it manages this cluster. Absent when the operator runs without leader election.',
       )
       .optional(),
     protection: protectionStatusSchema.optional(),

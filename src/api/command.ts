@@ -24,18 +24,27 @@ const args = () => z.array(message()).max(ARGUMENTS_MAX).meta({ 'x-kubernetes-li
 export function invocationSchema() {
   return z
     .object({
-      program: choice(['Kubectl', 'Plugin', 'Decode']).describe('`kubectl`, `kubectl safekeepers`, or `base64 -d`.'),
-      args: args().describe('Its arguments.'),
-      containerArgs: args().describe('What follows `--`.').optional(),
+      program: choice(['Kubectl', 'Plugin', 'Decode']).describe(
+        'The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`.',
+      ),
+      args: args().describe("The program's arguments."),
+      containerArgs: args()
+        .describe('The arguments after `--`, which are the command to run in a container.')
+        .optional(),
     })
     .meta({ 'x-kubernetes-map-type': 'atomic' })
-    .describe('The command as a value, if it goes to the API server.');
+    .describe(
+      'The command split into program and arguments, so that the plugin can add your --context. Present only for calls ' +
+        'of kubectl or the plugin.',
+    );
 }
 
 export function partsSchema() {
   const part = z.object({
-    text: message().describe('Words, with the spaces around them.'),
-    pipeline: atomicList(invocationSchema(), CALLS_MAX).describe('The command that follows them.').optional(),
+    text: message().describe('A piece of the text, including the spaces around it.'),
+    pipeline: atomicList(invocationSchema(), CALLS_MAX)
+      .describe('The command that follows this piece of text, as a list of programs joined by pipes.')
+      .optional(),
   });
   return atomicList(part, PARTS_MAX);
 }

@@ -23,11 +23,13 @@ const conditionSchema = z.object({
     .max(316)
     .meta({ pattern: '^[A-Za-z][A-Za-z0-9]*$' })
     .describe(
-      `Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and one for each notice.`,
+      `Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and a condition for each further warning.`,
     ),
   status: choice(['True', 'False', 'Unknown']).describe('Status of the condition.'),
-  observedGeneration: count().describe('The metadata.generation of the spec that it is based on.').optional(),
-  lastTransitionTime: timestamp().describe('When status last changed.'),
+  observedGeneration: count()
+    .describe('The metadata.generation of the spec that this condition is based on.')
+    .optional(),
+  lastTransitionTime: timestamp().describe('When the status of this condition last changed.'),
   reason: z
     .string()
     .min(1)
@@ -38,7 +40,8 @@ const conditionSchema = z.object({
 });
 
 export const conditionsSchema = listMap(conditionSchema, 'type', bounds.conditionCountMax).describe(
-  'Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed); Paused; ' +
-    'QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped); ' +
-    'on a cluster also Protected (True when a lost disk would be healed).',
+  'The conditions of this object. Ready is True when every replica is present. Reconciling is True while a change ' +
+    'is in progress. Stalled is True when manual action is needed. Paused is True during a pause. QuorumIntact is ' +
+    'False when commits may be lost. Available is False when commits have probably stopped. A cluster also has ' +
+    'Protected, which is True when a lost disk would be healed.',
 );

@@ -24,8 +24,8 @@ export const tlsSchema = withRule(
     caSecretRef: z
       .object({ name: secretName(), key: key('Key of the PEM bundle in the Secret.', 'ca.crt') })
       .describe(
-        'The Secret with the CA certificates of the safekeepers. When it and caConfigMapRef are absent, ' +
-          "the system's are trusted.",
+        "The Secret with the CA certificates of the safekeepers. When it and caConfigMapRef are absent, the system's CAs " +
+          'are trusted.',
       )
       .optional(),
     caConfigMapRef: z
@@ -33,7 +33,9 @@ export const tlsSchema = withRule(
         name: text(OBJECT_NAME_FORM).describe('Name of the ConfigMap, in the same namespace.'),
         key: key('Key of the PEM bundle in the ConfigMap.', 'ca.crt'),
       })
-      .describe('The ConfigMap to use instead of caSecretRef. When absent, caSecretRef is used.')
+      .describe(
+        'A ConfigMap with the CA certificates, as an alternative to caSecretRef. When absent, caSecretRef is used.',
+      )
       .optional(),
     clientCertSecretRef: z
       .object({
@@ -41,10 +43,12 @@ export const tlsSchema = withRule(
         certKey: key('Key of the PEM certificate chain in the Secret.', 'tls.crt'),
         key: key('Key of the PEM private key in the Secret.', 'tls.key'),
       })
-      .describe('The Secret with the client certificate. When absent, none is presented.')
+      .describe('The Secret with the client certificate. When absent, the operator presents no certificate.')
       .optional(),
     serverName: text(HOST_NAME_FORM)
-      .describe('The name that certificates must carry. When absent, the host of each URL.')
+      .describe(
+        "The host name that the safekeepers' certificates must contain. When absent, the host of each URL is expected.",
+      )
       .optional(),
   }),
   {
@@ -62,6 +66,7 @@ export const storageControllerSchema = z
     tokenSecretRef: tokenSecretRefSchema.optional(),
   })
   .describe(
-    'A storage controller, which knows which timelines belong on which safekeeper. A timeline that it no longer ' +
-      "names is never restored. When absent, the safekeepers' own lists are the only source.",
+    "Neon's storage controller, which knows which timelines belong on which safekeeper. A timeline that the " +
+      'controller no longer lists is never restored. When absent, the operator learns of timelines only from the ' +
+      'safekeepers.',
   );

@@ -42,7 +42,7 @@ export function customResourceDefinitions(): readonly CustomResourceDefinition[]
       CLUSTER_NAMES,
       CLUSTER_COLUMNS,
       objectSchema(
-        'The safekeepers of a Neon cluster, and how lost replicas are restored. Deleting it deletes no timeline.',
+        'The safekeepers of a Neon cluster, and how lost replicas are restored. Deleting this object deletes no timeline.',
         clusterSpecSchema,
         clusterStatusSchema,
       ).meta(celRules(clusterNameRule)),
@@ -51,10 +51,11 @@ export function customResourceDefinitions(): readonly CustomResourceDefinition[]
       TIMELINE_NAMES,
       TIMELINE_COLUMNS,
       objectSchema(
-        'The redundancy of one timeline. Deleting it does not delete the timeline. Annotations: ' +
-          'safekeeper.dev/approve: <proposal id> runs a proposal; safekeeper.dev/force-donor: <proposal id> runs ' +
-          'one that may lose WAL; safekeeper.dev/reconcile-at: <any new value> probes now; ' +
-          'safekeeper.dev/paused-until: <RFC 3339 time> pauses.',
+        "The state of one timeline's replicas. Deleting this object does not delete the timeline. These annotations " +
+          'control the operator. safekeeper.dev/approve: <proposal id> starts a proposed recovery. ' +
+          'safekeeper.dev/force-donor: <proposal id> starts one that may lose WAL. safekeeper.dev/reconcile-at: <any new ' +
+          'value> has the replicas read again at once. safekeeper.dev/paused-until: <RFC 3339 time> pauses recoveries until ' +
+          'that time.',
         timelineSpecSchema,
         timelineStatusSchema,
       ),

@@ -41,10 +41,10 @@ const matchLabelsSchema = withRule(
 
 const requirementSchema = withRule(
   z.object({
-    key: text(LABEL_KEY_FORM).describe('The label.'),
+    key: text(LABEL_KEY_FORM).describe('The key of the label.'),
     operator: choice(['In', 'NotIn', 'Exists', 'DoesNotExist']).describe('How the label is compared with values.'),
     values: atomicList(text(LABEL_VALUE_FORM), bounds.labelCountMax)
-      .describe('The values for In and NotIn. When absent, there are none, as Exists and DoesNotExist need it.')
+      .describe('The values for In and NotIn. When absent, the list is empty, which Exists and DoesNotExist require.')
       .optional(),
   }),
   {
@@ -85,14 +85,14 @@ export function podsSchema(kind: 'safekeeper' | 'pageserver', port: number) {
 
 export const discoverySchema = z
   .object({
-    pods: podsSchema('safekeeper', 7676).describe('Pods of this namespace.'),
+    pods: podsSchema('safekeeper', 7676).describe(
+      "The safekeepers' pods, which must be in the namespace of this object.",
+    ),
     disruptionBudget: flag()
       .describe(
-        'Whether the operator makes a PodDisruptionBudget for these pods: one eviction at a time, and none while ' +
-          'timelines have no replica to spare.',
+        'Whether the operator keeps a PodDisruptionBudget for these pods. The budget allows one eviction at a time, and ' +
+          'none while a timeline has no replica to spare.',
       )
       .prefault(true),
   })
-  .describe(
-    'Where to find the safekeepers, instead of listing them in safekeepers. When absent, safekeepers lists them.',
-  );
+  .describe('How the operator finds the safekeepers by itself. When absent, spec.safekeepers has to list them.');

@@ -169,7 +169,8 @@ export function statusState() {
     .string()
     .max(128)
     .describe(
-      'The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while paused.',
+      'The current state as one CamelCase word, which is the reason of the most important condition. During a pause, ' +
+        '",Paused" is appended.',
     )
     .optional();
 }

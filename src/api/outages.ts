@@ -24,59 +24,78 @@ export const EMPTY_CLAIM_LENGTH_MAX = 16_384;
 const name = () => patterned(OBJECT_NAME_FORM);
 
 export const outageSchema = z.object({
-  safekeeper: safekeeperId().describe('The safekeeper that does not serve.'),
-  node: name().describe('The node on which it last ran, if that is known.').optional(),
+  safekeeper: safekeeperId().describe('The safekeeper that is not serving.'),
+  node: name().describe('The node on which the safekeeper last ran, if known.').optional(),
   state: choice(['NotReady', 'OutOfService', 'Deleted', 'Cordoned', 'Unknown']).describe('State of that node.'),
-  since: timestamp().describe('Since when the node is in that state, or when the operator noticed it.'),
+  since: timestamp().describe('When the node entered that state, or else when the operator noticed the state.'),
   backSince: timestamp()
     .describe(
-      'Since when the node is ready again, although the safekeeper has not started. The state is the earlier one.',
+      'When the node became ready again, if the safekeeper has still not started. The field state then keeps its earlier value.',
     )
     .optional(),
-  signOfLife: message().describe('Set while something shows that the safekeeper still runs there.').optional(),
+  signOfLife: message()
+    .describe('What shows that the safekeeper is still running on that node. Absent while nothing does.')
+    .optional(),
   silentSince: timestamp()
-    .describe('Since when neither its last address nor its peers have shown a sign of life.')
+    .describe(
+      'Since when the safekeeper has shown no sign of life, either at its last address or to the other safekeepers.',
+    )
     .optional(),
   newDiskAt: timestamp()
-    .describe('When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.')
+    .describe(
+      "When the operator will begin to replace the safekeeper's volume, or when it began. Absent without replaceVolumesAfter.",
+    )
     .optional(),
-  heldBy: message().describe('Why the operator does not replace it, other than that time.').optional(),
+  heldBy: message()
+    .describe('What keeps the operator from replacing the volume, apart from the wait until newDiskAt.')
+    .optional(),
   isPlaceUnchecked: flag()
     .describe(
-      'Set when the operator may not list nodes and volumes, so that only the command can tell whether a new disk has a place.',
+      'True if the operator may not list nodes and volumes. Whether a node is free for a new volume then shows only ' +
+        'when you run the command that the status advises.',
     )
     .optional(),
   remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])
-    .describe("What ends the outage. The cluster's message has the command.")
+    .describe("The step that would end the outage. The cluster's status.message has the command for it.")
     .optional(),
 });
 
 export const retainedVolumeSchema = z.object({
   volume: name().describe('Name of the PersistentVolume.'),
-  safekeeper: safekeeperId().describe('The safekeeper that had it.'),
-  node: name().describe('The node that has its data.').optional(),
+  safekeeper: safekeeperId().describe('The safekeeper that used the volume.'),
+  node: name().describe("The node that has the volume's data.").optional(),
 });
 
 export const placeSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper.'),
   podUid: name().describe('UID of the pod.').optional(),
-  node: name().describe('Its node.').optional(),
-  url: z.string().max(bounds.urlLengthMax).describe('Its HTTP API, by IP address if that is known.').optional(),
+  node: name().describe('The node of the pod.').optional(),
+  url: z
+    .string()
+    .max(bounds.urlLengthMax)
+    .describe("Address of the safekeeper's HTTP API, with the pod's IP address if that is known.")
+    .optional(),
 });
 
 export const newDiskSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper.'),
-  decidedAt: timestamp().describe('When it was decided.'),
+  decidedAt: timestamp().describe('When it was decided to replace the volume.'),
   podUid: name().describe('UID of the pod that is deleted.').optional(),
-  claim: name().describe('Name of the claim.'),
+  claim: name().describe('Name of the PersistentVolumeClaim.'),
   claimUid: name().describe('UID of the claim that is deleted.'),
-  volume: retainedVolumeSchema.describe('Its volume, if it has one.').optional(),
-  emptyClaim: z.string().max(EMPTY_CLAIM_LENGTH_MAX).describe('The claim that takes its place, as JSON.'),
+  volume: retainedVolumeSchema.describe('The volume of the old claim, if the claim has one.').optional(),
+  emptyClaim: z.string().max(EMPTY_CLAIM_LENGTH_MAX).describe('The new, empty claim, as JSON.'),
   avoidNodes: atomicList(name(), bounds.safekeeperCountMax).describe('Nodes on which the new pod must not run.'),
-  avoidZones: atomicList(z.string().max(63), bounds.safekeeperCountMax).describe('Zones that it is kept out of.'),
-  isSpread: flag().describe('Set when a topology spread constraint stands for avoidNodes.').optional(),
-  acceptsLoss: flag().describe('Set when a person gives the disk up, although timelines need it.').optional(),
-  isOver: flag().describe('Set when no step is left.').optional(),
+  avoidZones: atomicList(z.string().max(63), bounds.safekeeperCountMax).describe(
+    'Zones in which the new pod must not run.',
+  ),
+  isSpread: flag()
+    .describe('True if a topology spread constraint keeps the new pod off avoidNodes, instead of a node affinity.')
+    .optional(),
+  acceptsLoss: flag()
+    .describe('True if a person has given the old disk up, although timelines still need it.')
+    .optional(),
+  isOver: flag().describe('True once no step of the replacement is left to do.').optional(),
 });
 
 const orderedDiskSchema = newDiskSchema.extend({

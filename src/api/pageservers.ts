@@ -12,16 +12,23 @@ export const pageserversSchema = withRule(
   z.object({
     urls: listSet(text(URL_FORM), bounds.pageserverCountMax)
       .min(1, 'must name at least one pageserver')
-      .describe('Addresses of their management APIs. When it and pods are absent, the storage controller names them.')
+      .describe(
+        "Addresses of the pageservers' management APIs. When urls and pods are absent, the operator asks the storage " +
+          'controller for the addresses.',
+      )
       .optional(),
     pods: podsSchema('pageserver', 9898)
-      .describe('Their pods, in this namespace. When it and urls are absent, the storage controller names them.')
+      .describe(
+        "The pageservers' pods, in this namespace. When pods and urls are absent, the operator asks the storage " +
+          'controller for the addresses.',
+      )
       .optional(),
     tokenSecretRef: tokenSecretRefSchema.optional(),
     autoRescue: flag()
       .describe(
-        'Whether a timeline whose quorum is lost goes on without a person, if that gives up nothing that is known to ' +
-          'exist, and it was seen at rest. A volume that is found later cannot join.',
+        'Whether the operator rescues a timeline that has lost its quorum without asking you. It does so only if no known ' +
+          'commit is lost, and if the timeline was idle before the loss or its compute has reconnected since. A lost volume ' +
+          'that turns up after the rescue cannot be used again.',
       )
       .prefault(false),
   }),
@@ -31,6 +38,7 @@ export const pageserversSchema = withRule(
     message: 'must have at most one of urls and pods',
   },
 ).describe(
-  'The pageservers. A timeline whose WAL ends before what they have is not safe, and one without a replica can go on ' +
-    'from there. The operator only reads them, except in a rescue. When absent, they are not asked.',
+  "Neon's pageservers. With them the operator notices replicas that lack WAL which a pageserver has already read, " +
+    'and can rescue a timeline that has lost all its replicas. Only a rescue changes anything on a pageserver. When ' +
+    'absent, the operator asks no pageserver.',
 );

@@ -18,7 +18,7 @@ const status: PrinterColumn = {
   name: 'Status',
   type: 'string',
   jsonPath: '.status.state',
-  description: 'What is going on, or why nothing does.',
+  description: 'The current state, as one word.',
 };
 const age: PrinterColumn = {
   name: 'Age',
@@ -37,7 +37,12 @@ const message: PrinterColumn = {
 export const CLUSTER_COLUMNS: readonly PrinterColumn[] = [
   ready,
   status,
-  { name: 'Timelines', type: 'integer', jsonPath: '.status.timelines.total', description: 'Timelines known.' },
+  {
+    name: 'Timelines',
+    type: 'integer',
+    jsonPath: '.status.timelines.total',
+    description: 'All timelines that the operator knows of.',
+  },
   {
     name: 'Degraded',
     type: 'integer',
@@ -48,7 +53,7 @@ export const CLUSTER_COLUMNS: readonly PrinterColumn[] = [
     name: 'Recovering',
     type: 'integer',
     jsonPath: '.status.timelines.recovering',
-    description: 'Timelines with a restore under way or about to start.',
+    description: 'Timelines of which a replica is being restored, or is about to be.',
   },
   {
     name: 'Blocked',
@@ -71,7 +76,7 @@ export const TIMELINE_COLUMNS: readonly PrinterColumn[] = [
     name: 'Redundancy',
     type: 'string',
     jsonPath: '.status.redundancy',
-    description: 'Replicas present / members.',
+    description: 'How many of the members have their replica.',
   },
   ready,
   status,

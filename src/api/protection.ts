@@ -95,7 +95,8 @@ export const protectionSchema = z
       .prefault(false),
     restartPods: flag()
       .describe(
-        'Whether the operator restarts pods that lack that container, one at a time. When absent, only new pods get it.',
+        'Whether the operator restarts existing pods that lack the init container restore, one at a time, so that they ' +
+          'get it. When absent, only new pods get the container.',
       )
       .optional(),
     imagePullSecrets: listMap(
@@ -104,173 +105,251 @@ export const protectionSchema = z
       PULL_SECRETS_MAX,
     )
       .describe(
-        "Added to the pods, to pull the operator's image. An empty list says that it needs none. When absent, the pods' own are used.",
+        "Pull secrets that are added to the safekeepers' pods, so that they can pull the operator's image. An empty list " +
+          "says that the image needs no secret. When absent, only the pods' own pull secrets are used.",
       )
       .optional(),
     runAsUser: whole(1, 2 ** 31 - 1)
       .describe(
-        "The safekeepers' user id, for the container in pods that name none. When absent, it may start as root to find that out.",
+        'The user id of the safekeeper processes. The restore container runs as this user in pods that name no user. When ' +
+          "absent, the container may start as root, and then switches to the owner of the volume's files.",
       )
       .optional(),
     failurePolicy: choice(['Ignore', 'Fail'])
       .describe(
-        'While the webhook is down, a new pod that lacks the container waits (Fail, recommended) or starts without it (Ignore).',
+        "What happens to a new pod that lacks the restore container while the operator's webhook is down. Fail " +
+          '(recommended): the pod is not created until the webhook is back. Ignore: the pod starts without the container.',
       )
       .prefault('Ignore'),
     guardRollouts: flag()
-      .describe('Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.')
+      .describe(
+        'Whether the operator makes rollouts replace one pod at a time, and holds them back while a timeline has no ' +
+          'replica to spare.',
+      )
       .prefault(false),
     replaceVolumesAfter: duration('10s', '168h')
       .describe(
-        'How long a safekeeper on a node that is down, or drained in an upgrade, must be silent before the operator replaces its local volume. When absent, it never does.',
+        'The operator gives a safekeeper a new local volume after the safekeeper has shown no sign of life for this long, ' +
+          'if its node is down or was drained in an upgrade. When absent, the operator never replaces a volume.',
       )
       .optional(),
     acceptedFindings: listSet(choice(ACCEPTABLE_FINDINGS), ACCEPTABLE_FINDINGS.length)
-      .describe('Findings that neither make the condition Protected False nor raise an alert. When absent, all do.')
+      .describe(
+        'Risks that you accept, named by the reason of their finding. They neither make the condition Protected False nor ' +
+          'raise an alert. When absent, no finding is accepted.',
+      )
       .optional(),
   })
-  .describe('Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.');
+  .describe(
+    "How the operator protects the safekeepers' pods, which another chart or operator owns. Requires spec.discovery. " +
+      'When absent, protection is off.',
+  );
 
 export const acceptedLossSchema = z.object({
-  timeline: patterned(TIMELINE_FORM).describe('As tenant/timeline.'),
-  proposal: z.string().max(64).describe('Id of the proposal that was forced, or the decision of a rescue.'),
+  timeline: patterned(TIMELINE_FORM).describe('The timeline, as tenant/timeline.'),
+  proposal: z
+    .string()
+    .max(64)
+    .describe('What accepted the loss: the id of the proposal given to force-donor, or the decision of a rescue.'),
   seed: seedSchema.optional(),
 });
 
 export const timelineGroupSchema = z.object({
-  members: listSet(safekeeperId(), bounds.memberCountMax).describe('Absent while they are not known.').optional(),
+  members: listSet(safekeeperId(), bounds.memberCountMax)
+    .describe('The members of these timelines. Absent while the members are not known.')
+    .optional(),
   newcomers: listSet(safekeeperId(), bounds.memberCountMax)
     .describe('Written by earlier releases only: members that were never seen to have these timelines.')
     .optional(),
   successors: listSet(safekeeperId(), bounds.memberCountMax)
     .describe('Members that take the place of a replaced one, and get their first copy from the operator.')
     .optional(),
-  hasGeneration: flag().describe('Set if they have a membership configuration.').optional(),
-  isDeleted: flag().describe('Set if their deletion was seen.').optional(),
-  needsSeeds: flag().describe('Set if a rescue with seeds is planned or under way.').optional(),
-  names: atomicList(patterned(TIMELINE_FORM), NAMED_TIMELINES_MAX).describe('As tenant/timeline.'),
+  hasGeneration: flag().describe('True if these timelines have a membership configuration.').optional(),
+  isDeleted: flag().describe('True if the operator has seen that these timelines were deleted.').optional(),
+  needsSeeds: flag()
+    .describe('True if a rescue that creates seeds (new replicas without WAL) is planned or under way.')
+    .optional(),
+  names: atomicList(patterned(TIMELINE_FORM), NAMED_TIMELINES_MAX).describe(
+    'The timelines of this group, each as tenant/timeline.',
+  ),
   positions: atomicList(z.string().max(PACKED_LENGTH_MAX), NAMED_TIMELINES_MAX)
     .describe(
-      'For each name its baseline and what each member had committed, packed. Renewed while a safekeeper is away, and hourly.',
+      "For each entry of names, in a compact encoding: the timeline's baseline (its stored history), and each member's " +
+        'commit position. Updated every hour, and while a safekeeper is down.',
     )
     .optional(),
 });
 
 const identitySchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
-  slot: z.string().max(PATH_LENGTH_MAX).describe('What outlives its pod: pod/NAME or deployment/NAME.').optional(),
-  claim: patterned(OBJECT_NAME_FORM).describe('The PersistentVolumeClaim with its data.').optional(),
+  slot: z
+    .string()
+    .max(PATH_LENGTH_MAX)
+    .describe("The name that stays the same when the safekeeper's pod is replaced: pod/NAME or deployment/NAME.")
+    .optional(),
+  claim: patterned(OBJECT_NAME_FORM).describe("The PersistentVolumeClaim with the safekeeper's data.").optional(),
   host: z
     .string()
     .max(HOST_LENGTH_MAX)
-    .describe('A DNS name that also leads to its next pod, if one is known.')
+    .describe('A DNS name of the safekeeper that stays valid when its pod is replaced, if one is known.')
     .optional(),
-  dataDirectory: z.string().max(PATH_LENGTH_MAX).describe('Its data directory, as it reports it.').optional(),
-  user: count().describe('The user id of its process, if the kubelet reports it.').optional(),
+  dataDirectory: z
+    .string()
+    .max(PATH_LENGTH_MAX)
+    .describe('The data directory, as the safekeeper reports it.')
+    .optional(),
+  user: count().describe("The user id of the safekeeper's process, if the kubelet reports it.").optional(),
   badReplicas: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX)
-    .describe('The first timelines that its next pod repairs. Absent when there are none.')
+    .describe(
+      'Timelines whose bad replicas the restore container replaces when the pod next starts. A long list is cut off. ' +
+        'Absent when there are none.',
+    )
     .optional(),
   acceptedLosses: atomicList(acceptedLossSchema, NAMED_TIMELINES_MAX)
-    .describe('Replicas that its next pod replaces by force-donor or a rescue. Absent when there are none.')
+    .describe(
+      "Replicas that the restore container replaces at the pod's next start although WAL may be lost, because of " +
+        'force-donor or a rescue. Absent when there are none.',
+    )
     .optional(),
-  hadTimelines: flag().describe('Whether it ever listed a timeline. Absent before its first list.').optional(),
+  hadTimelines: flag()
+    .describe('Whether the safekeeper has ever listed a timeline. Absent until it has first responded with a list.')
+    .optional(),
 });
 
 const restoreEntrySchema = z.object({
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
-  finishedAt: timestamp().describe('When the container ended.'),
-  timelines: count().describe('Timelines that it restored.'),
-  bytes: count().describe('Bytes that it copied.'),
+  finishedAt: timestamp().describe('When the restore container ended.'),
+  timelines: count().describe('Number of timelines that the restore container restored.'),
+  bytes: count().describe('Bytes that the restore container copied.'),
 });
 
 const quarantineEntrySchema = z.object({
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
-  entries: count().describe('Replicas in quarantine/ of its data directory.'),
-  bytes: count().describe('Size of their files.'),
+  entries: count().describe("Number of replicas in the folder quarantine/ of the safekeeper's data directory."),
+  bytes: count().describe('Total size of those replicas in bytes.'),
 });
 
 const cause = () => z.string().max(64);
 const result = () => choice(['Succeeded', 'Failed', 'Unchanged']);
 
 const podEventSchema = z.object({
-  at: timestamp().describe('When it happened.'),
+  at: timestamp().describe('When the pod was evicted or deleted, or its disk was refilled.'),
   action: choice(['Evicted', 'Deleted', 'Refilled']).describe('What happened to the pod, or to its disk.'),
   cause: cause().describe(
-    "Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, a bad replica's reason, Start, or External if others removed the pod.",
+    'Why it happened: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, Start, or the reason of a ' +
+      'bad replica. External means that somebody other than the operator removed the pod.',
   ),
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
-  podUid: patterned(OBJECT_NAME_FORM).describe('Its UID.').optional(),
-  safekeeper: safekeeperId().describe('Its safekeeper, if that is known.').optional(),
-  result: result().describe('Absent until the new pod has shown the result.').optional(),
+  podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod.').optional(),
+  safekeeper: safekeeperId().describe("Id of the pod's safekeeper, if known.").optional(),
+  result: result().describe('Whether the restart has helped. Absent until the new pod shows the result.').optional(),
 });
 
 const repairSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper with bad replicas.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod that is restarted.'),
   timelines: atomicList(patterned(TIMELINE_FORM), REPAIR_TIMELINES_MAX).describe(
-    'What its restore container replaces, as tenant/timeline. Empty once the repair has ended.',
+    "The timelines whose replicas the new pod's restore container replaces, as tenant/timeline. Empty once the repair " +
+      'has ended.',
   ),
   isCrashing: flag()
     .describe(
-      'Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad replicas.',
+      'True during a repair of a safekeeper that keeps crashing. The restore container then has to find the bad ' +
+        'replicas by itself.',
     )
     .optional(),
-  cause: cause().describe('Crashing, or the reason of the first timeline.').optional(),
-  restarts: count().describe('Restarts of this safekeeper in a row for the same replicas, this one included.'),
-  decidedAt: timestamp().describe('When the operator decided on it.'),
+  cause: cause()
+    .describe('Why the pod is restarted: Crashing, or the reason of the first timeline with a bad replica.')
+    .optional(),
+  restarts: count().describe(
+    'How many times in a row this safekeeper was restarted for the same replicas, including this restart.',
+  ),
+  decidedAt: timestamp().describe('When the operator decided on the restart.'),
 });
 
 const backoffSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper that was restarted.'),
   timelines: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX).describe(
-    'The first ones that it was restarted for.',
+    'The timelines for which the safekeeper was restarted. A long list is cut off.',
   ),
-  restarts: count().describe('Restarts in a row for these. Each quadruples the pause before the next.'),
-  cause: cause().describe('Of the last one.').optional(),
+  restarts: count().describe(
+    'How many times in a row the safekeeper was restarted for these timelines. Each restart makes the wait before the ' +
+      'next one four times as long.',
+  ),
+  cause: cause().describe('Why the safekeeper was last restarted.').optional(),
   result: result()
-    .describe('Failed: the replicas are still bad. Unchanged: a restart does not help. Absent until that shows.')
+    .describe(
+      'Result of the last restart. Succeeded: the replicas are healthy again. Failed: the replicas are still bad. ' +
+        'Unchanged: a restart does not help. Absent until the result is known.',
+    )
     .optional(),
   until: timestamp()
-    .describe('Before this time it is restarted only for other replicas. Absent when the repair is not repeated.')
+    .describe(
+      'Until this time, the operator does not restart the safekeeper again for these timelines. Absent if the repair ' +
+        'will not be repeated.',
+    )
     .optional(),
 });
 
 const findingSchema = z.object({
-  reason: z.string().max(64).describe('One CamelCase word; docs/guides/protection.md lists all of them.'),
+  reason: z
+    .string()
+    .max(64)
+    .describe('The reason of the finding as one CamelCase word; docs/guides/protection.md lists all reasons.'),
   message: message().describe('What is wrong, or what cannot be determined.'),
-  fix: message().describe('What to do about it.'),
-  fixParts: partsSchema().describe('The same with its commands as values. Absent without a command.').optional(),
+  fix: message().describe('What to do about the finding.'),
+  fixParts: partsSchema()
+    .describe(
+      'The text of fix, split into words and commands, for programs that print it. Absent if fix has no command.',
+    )
+    .optional(),
 });
 
 export const refusedDryRunSchema = z
   .object({
-    message: message().describe('The refusal.'),
-    since: timestamp().describe('When it was first seen.'),
+    message: message().describe("The API server's message."),
+    since: timestamp().describe('When a dry run was first refused.'),
   })
-  .describe('Set while dry runs of pods are refused. A real pod that is admitted later overrules that.');
+  .describe(
+    "Present while the API server refuses the operator's dry runs of creating a safekeeper pod. The refusal is " +
+      'ignored if a real pod is admitted afterwards.',
+  );
 
 export const protectionStatusSchema = z
   .object({
     findings: atomicList(findingSchema, FINDING_COUNT_MAX).describe('Why the condition Protected is not True.'),
     accepted: atomicList(findingSchema, FINDING_COUNT_MAX)
-      .describe('Findings that the spec accepts. Absent without any.')
+      .describe('Findings that spec.protection.acceptedFindings accepts. Absent when there are none.')
       .optional(),
     withheld: z
       .object({
-        reason: cause().describe('The finding that says why.'),
-        message: message().describe('How the container has failed in a pod.').optional(),
-        image: z.string().max(PATH_LENGTH_MAX).describe('Set if a pod has failed to start with it.').optional(),
-        safekeepers: listSet(safekeeperId(), bounds.safekeeperCountMax)
-          .describe('Set if it is withheld only from these, because it works for others.')
+        reason: cause().describe('The reason of the finding that explains why the container is left out.'),
+        message: message().describe('How the restore container has failed in a pod.').optional(),
+        image: z
+          .string()
+          .max(PATH_LENGTH_MAX)
+          .describe('The image of the restore container, if a pod has failed to start with that image.')
           .optional(),
-        generation: count().describe('Of the spec at that time. Another spec or image is tried again.').optional(),
+        safekeepers: listSet(safekeeperId(), bounds.safekeeperCountMax)
+          .describe('The safekeepers whose pods get no restore container, if the container works in the other pods.')
+          .optional(),
+        generation: count()
+          .describe(
+            "The cluster's metadata.generation when the container failed. The operator tries the container again when the " +
+              'spec or the image changes.',
+          )
+          .optional(),
       })
-      .describe('Set while new pods get no restore container, because it would keep them from starting.')
+      .describe(
+        'Present while the operator leaves the restore container out of new pods, because the container would keep them ' +
+          'from starting.',
+      )
       .optional(),
     injection: z
       .object({
         by: choice(['Template', 'Policy', 'Webhook']).describe(
-          'What gives new pods the container: their template, the admission policy, or only the webhook, which needs a running operator.',
+          'What adds the restore container to new pods. Template: the pod template has it. Policy: a ' +
+            'MutatingAdmissionPolicy adds it. Webhook: only the webhook adds it, which requires a running operator.',
         ),
         webhook: patterned(OBJECT_NAME_FORM).describe("Name of the operator's MutatingWebhookConfiguration."),
       })
@@ -279,48 +358,71 @@ export const protectionStatusSchema = z
     nextRestart: z
       .object({
         pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
-        cause: cause().describe('As in history.'),
-        heldBy: message().describe('Why it has to wait.'),
+        cause: cause().describe('Why the pod is to be restarted. The values are those of history[].cause.'),
+        heldBy: message().describe('Why the restart has to wait.'),
       })
-      .describe('The pod that the operator waits to replace. Absent without one.')
+      .describe(
+        'The pod that the operator will restart next, once nothing holds the restart back. Absent when there is none.',
+      )
       .optional(),
     outages: listMap(outageSchema, 'safekeeper', bounds.safekeeperCountMax)
-      .describe('Safekeepers that do not serve, and whose node is down, cordoned or unknown. Absent without any.')
+      .describe(
+        'Safekeepers that are not serving, and whose node is down, cordoned or in an unknown state. Absent when there are none.',
+      )
       .optional(),
     retainedVolumes: atomicList(retainedVolumeSchema, RETAINED_VOLUMES_MAX)
-      .describe('Volumes that the operator has replaced, newest first, until you delete them. Absent without any.')
+      .describe(
+        'Old volumes that the operator has replaced, newest first. Each is listed until you delete it. Absent when there are none.',
+      )
       .optional(),
     history: atomicList(podEventSchema, POD_EVENTS_MAX)
-      .describe('The last evictions, restarts and refills, newest first. Absent before the first.')
+      .describe(
+        'The last evictions and restarts of pods, and refills of their disks, newest first. Absent until one has happened.',
+      )
       .optional(),
     identities: listMap(identitySchema, 'id', bounds.safekeeperCountMax).describe(
-      'Which safekeeper belongs to which pod and disk, learned while they ran.',
+      'Which safekeeper belongs to which pod and disk. The operator learns this while the safekeepers run, because an ' +
+        'empty disk does not show it.',
     ),
-    observedEmpty: flag().describe('Whether the operator saw the cluster before it had its first timeline.'),
-    repair: repairSchema.describe('The last restart of a pod for a repair. Absent before the first.').optional(),
+    observedEmpty: flag().describe(
+      'Whether the operator has seen the cluster while it was new and had no timeline yet.',
+    ),
+    repair: repairSchema
+      .describe('The last restart of a pod to replace bad replicas (a repair). Absent until there has been one.')
+      .optional(),
     backoffs: listMap(backoffSchema, 'safekeeper', bounds.safekeeperCountMax)
       .describe(
-        'The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent without any.',
+        'The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent when there are none.',
       )
       .optional(),
     timelines: z
       .object({
         exist: flag().describe(
-          'Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.',
+          'Whether the cluster has any timelines. If it has, and all disks are empty, a safekeeper starts only if restore ' +
+            'can seal the timelines, so that no compute creates them again empty.',
         ),
-        areAllNamed: flag().describe('Set if groups has all of them.').optional(),
-        areAllStored: flag().describe('Set if the ledger has all of them.').optional(),
+        areAllNamed: flag().describe('True if groups lists every timeline of the cluster.').optional(),
+        areAllStored: flag()
+          .describe("True if the ledger (the operator's ConfigMaps) lists every timeline of the cluster.")
+          .optional(),
         groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
-          `All of them, or of more than ${NAMED_TIMELINES_MAX} the first that lack a replica or were deleted.`,
+          `The timelines, grouped by their members and state. Of more than ${NAMED_TIMELINES_MAX} timelines, ` +
+            'only some of those that lack a replica or were deleted are listed.',
         ),
       })
-      .describe('What the restore container is told of the timelines. Absent while no pod reads a roster.')
+      .describe(
+        'What the operator tells the restore container about the timelines, in the pod annotation safekeeper.dev/roster. ' +
+          'Absent while no pod reads that annotation.',
+      )
       .optional(),
     restores: atomicList(restoreEntrySchema, bounds.historyCountMax).describe(
       'The last disks that the restore container refilled, newest first.',
     ),
     quarantines: atomicList(quarantineEntrySchema, bounds.safekeeperCountMax)
-      .describe('Replicas that were set aside and still take space, as of the start of each pod. Absent without any.')
+      .describe(
+        'For each pod, the replaced replicas that still take disk space in quarantine/, counted when the pod started. ' +
+          'Absent when there are none.',
+      )
       .optional(),
   })
   .describe('Whether a lost disk would be healed, and what the restore container has done.');

@@ -33,17 +33,17 @@ const mode = choice(RECOVERY_MODES).describe(
     'waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported.',
 );
 const gracePeriod = duration('15s', '24h').describe(
-  'How long a replica must be lost without interruption before it is restored, in case its safekeeper returns ' +
-    'with the disk. The clocks of two operators must differ by less than this.',
+  'How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back with its ' +
+    'disk. The clocks of the nodes that run the operator must differ by less than this.',
 );
 const witnesses = choice(WITNESS_POLICIES).describe(
-  'Which other members must respond before a replica is restored. All: every member that has not lost the ' +
-    'timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every acknowledged commit, ' +
-    'which is 2 of 3.',
+  'Which other members must respond before a replica is restored. All: every member that has not lost the timeline, ' +
+    'but after unknownTimeout only as many as with Quorum. Quorum: so many members that one of them has every ' +
+    'acknowledged commit, which is 2 of 3.',
 );
 const unknownTimeout = duration('1s', '24h').describe(
-  'How long to wait for unreachable members. After that they are left out if the others are enough; ' +
-    'otherwise recovery stays blocked and the status says so.',
+  'How long a recovery waits for unreachable members. After that it goes on without them if enough other members ' +
+    'respond. Otherwise the recovery stays blocked, and the status says so.',
 );
 const fencing = choice(FENCING_POLICIES).describe(
   'When a recovery may restart the walproposer of a connected compute. Postgres keeps running; ' +
@@ -63,13 +63,13 @@ export const recoverySchema = z
     witnesses: witnesses.prefault('All'),
     unknownTimeout: unknownTimeout.prefault('5m'),
     fencing: fencing.prefault('Always'),
-    maxConcurrent: whole(1, 256).describe('Copies that run at once in the whole cluster.').prefault(8),
-    maxPerRecipient: whole(1, 64).describe('Copies that run at once to one safekeeper.').prefault(4),
-    maxPerDonor: whole(1, 64).describe('Copies that run at once from one safekeeper.').prefault(4),
+    maxConcurrent: whole(1, 256).describe('The most copies that may run at once in the whole cluster.').prefault(8),
+    maxPerRecipient: whole(1, 64).describe('The most copies that one safekeeper may receive at once.').prefault(4),
+    maxPerDonor: whole(1, 64).describe('The most copies that one safekeeper may send at once.').prefault(4),
     maxRate: byteSize()
       .describe(
-        'Bytes a second that all copies to one safekeeper may take together, on average: after a copy the next one ' +
-          'waits. When absent there is no limit.',
+        'Limit for the average rate of all copies to one safekeeper, in bytes a second. A running copy is not slowed ' +
+          'down; instead the next copy starts later. When absent, there is no limit.',
       )
       .optional(),
     pullTimeout: pullTimeout.prefault('30m'),

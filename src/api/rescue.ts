@@ -72,7 +72,9 @@ const lsn = () => patterned(LSN_FORM);
 const decimal = () => patterned(DECIMAL_FORM);
 const foreignTerm = () =>
   decimal()
-    .describe('Term of a compute that has started on outdated replicas, and written another history.')
+    .describe(
+      'Term of a compute that was started on outdated replicas, and has therefore written another history of WAL.',
+    )
     .optional();
 
 export const rescueSchema = z
@@ -80,22 +82,32 @@ export const rescueSchema = z
     id: z
       .string()
       .max(bounds.proposalIdLengthMax)
-      .describe('Identifies the plan: its timeline, its source, the least that it keeps, and all that it gives up.'),
+      .describe(
+        "Id of the rescue's plan. It is a hash of the timeline, of where the WAL comes from, of the lowest LSN that is " +
+          'kept, and of everything that is given up.',
+      ),
     decision: z
       .string()
       .max(bounds.handledValueLengthMax)
-      .describe('The value of the annotation safekeeper.dev/rescue that carries the plan out. Absent after its start.')
+      .describe(
+        'To start the rescue, put this value into the annotation safekeeper.dev/rescue. Absent once the rescue has started.',
+      )
       .optional(),
     phase: choice(PHASES).describe(
-      'Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is copied. ' +
-        'Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the members get new replicas. ' +
-        'Feeding: the pageserver takes the WAL of the source. Resuming: a running compute is taken over. Appending: a WAL record ' +
-        'is written, so that Postgres can start. Done. Abandoned: it was cancelled, or what is left has changed. Retired: it was given up.',
+      'The phase of the rescue. Planned: it waits for your decision. Uploading: the pageserver uploads the WAL that it ' +
+        'has read. Copying: the best remaining replica is copied to the other members. Probing: the rescue looks for ' +
+        'later WAL in remote storage. Replaying: the pageserver reads that WAL. Feeding: the pageserver reads the WAL of ' +
+        'the safekeeper in source. Seeding: the members get new replicas without WAL. Resuming: a compute that still runs ' +
+        'is reconnected. Appending: a WAL record is written, so that Postgres can start. Done: the rescue has finished. ' +
+        'Abandoned: it was cancelled, or more or less WAL is left than planned. Retired: the timeline was given up.',
     ),
     startedAt: timestamp().describe('When the rescue began.').optional(),
     since: timestamp().describe('When the phase began.').optional(),
     survivor: safekeeperId()
-      .describe("The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.")
+      .describe(
+        'The safekeeper whose replica is copied to the other members. Absent if the members get new replicas that begin ' +
+          "at the pageserver's position instead.",
+      )
       .optional(),
     lsn: lsn().describe('The LSN at which the timeline goes on. It rises if more WAL is found.'),
     keepLsn: lsn()
@@ -104,59 +116,82 @@ export const rescueSchema = z
       )
       .optional(),
     source: safekeeperId()
-      .describe('A safekeeper that is not copied, but whose WAL the pageserver takes first.')
+      .describe(
+        'A safekeeper whose replica is not copied, but whose WAL the pageserver reads before the new replicas are created.',
+      )
       .optional(),
     times: z
       .object({
         lastKept: timestamp().describe('Time of the last commit that the pageserver has.').optional(),
-        lastSeen: timestamp().describe('When the operator has last read the furthest commit.').optional(),
+        lastSeen: timestamp().describe('When the operator last read the furthest known commit.').optional(),
         lostAfter: timestamp().describe('The lost commits were made after this time.').optional(),
         lostUntil: timestamp().describe('When the operator first read the last of the lost commits.').optional(),
-        pageserverStarted: timestamp().describe('When the pageserver has started.').optional(),
+        pageserverStarted: timestamp().describe("When the pageserver's process started.").optional(),
       })
-      .describe('What the positions of the plan mean in time, as far as that is known.')
+      .describe("Times that go with the plan's LSNs, as far as they are known.")
       .optional(),
     wasAtRest: flag()
       .describe(
-        'Set in a plan if the timeline was idle: the operator saw an idle quorum shortly before the loss, and the pageserver has not restarted since and has no later WAL.',
+        'True in a plan if the timeline was idle before the loss. That means that the operator saw a majority of the ' +
+          'replicas idle shortly before the loss, and that the pageserver has not restarted since and has no later WAL.',
       )
       .optional(),
-    restarts: ids().describe('Members whose pod the plan restarts.').optional(),
+    restarts: ids().describe('Members whose pods the rescue will restart.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(
-        'Branches whose branch point is after lsn. They are lost, unless remote storage or a running compute has that WAL.',
+        'Branches of this timeline that begin after lsn. They are lost, unless remote storage or a running compute has ' +
+          'the WAL up to their branch point.',
       )
       .optional(),
-    waitsFor: patterned(HEX_ID_FORM).describe('An ancestor that lacks the WAL up to the branch point.').optional(),
+    waitsFor: patterned(HEX_ID_FORM)
+      .describe(
+        'The ancestor timeline that this rescue waits for, because that ancestor lacks the WAL up to the branch point.',
+      )
+      .optional(),
     lostWith: z
       .string()
       .max(bounds.proposalIdLengthMax)
-      .describe("Id of the ancestor's rescue that has cut this branch off.")
+      .describe("Id of the rescue in which an ancestor timeline lost the WAL up to this branch's branch point.")
       .optional(),
     lacksPreviousRecord: flag()
-      .describe('Set if Postgres cannot start at lsn, so the rescue writes a WAL record first.')
+      .describe('True if Postgres cannot start at lsn, so that the rescue first writes a WAL record.')
       .optional(),
-    readsPartialSegments: flag().describe('Set if restore looks for partial segments in remote storage.').optional(),
+    readsPartialSegments: flag()
+      .describe('True if the restore container also looks for partial (incomplete) WAL segments in remote storage.')
+      .optional(),
     committedLsn: lsn().describe('The furthest position that is known to have been committed.'),
-    pageserverLsn: lsn().describe("The pageserver's position at the plan. Absent when none was asked.").optional(),
+    pageserverLsn: lsn()
+      .describe(
+        'The LSN up to which the pageserver had read when the plan was made. Absent if no pageserver was asked.',
+      )
+      .optional(),
     remoteLsn: lsn()
-      .describe('End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.')
+      .describe(
+        'End of the later WAL that remote storage has; 0/0 if it has none. Absent while no safekeeper has been able to check.',
+      )
       .optional(),
     unusedRemoteLsn: lsn()
       .describe(
-        "End of WAL in remote storage that is left alone, because it is not proven to continue the pageserver's WAL.",
+        'End of the WAL in remote storage that the rescue does not use, because that WAL is not proven to continue the ' +
+          "pageserver's WAL.",
       )
       .optional(),
-    walLostBytes: count().describe('Committed WAL that is known to be nowhere, unless a running compute has it.'),
+    walLostBytes: count().describe(
+      'Bytes of committed WAL that are known to be lost, unless a running compute still has them.',
+    ),
     walReplacedBytes: count()
-      .describe(
-        'The part of walLostBytes that lies before lsn, where other WAL has replaced it. Absent if there is none.',
-      )
+      .describe('How many of walLostBytes lie before lsn, where other WAL has replaced them. Absent if none do.')
       .optional(),
-    hasCompute: flag().describe('Whether the plan has seen a compute that ran after the loss.'),
-    absent: ids().describe('Members that may have more WAL, and that the decision gives up.'),
+    hasCompute: flag().describe(
+      'Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.',
+    ),
+    absent: ids().describe(
+      'Members that are unreachable or cannot load their replica, and so may have more WAL. Starting the rescue gives ' +
+        'that WAL up.',
+    ),
     deletes: ids().describe(
-      'Members whose outdated replica is deleted, because no restore container can quarantine it.',
+      'Members whose outdated replica the rescue deletes, because their pods have no restore container that could move ' +
+        'it to quarantine/.',
     ),
     refusal: choice(REFUSALS).describe('Why the rescue cannot go on.').optional(),
     problem: message().describe('What a person has to resolve before the rescue can go on.').optional(),
@@ -165,68 +200,85 @@ export const rescueSchema = z
     checkpointTimeout: z
       .string()
       .max(bounds.handledValueLengthMax)
-      .describe("Set while the tenant's checkpoint_timeout may be changed: the value to put back, empty for none.")
+      .describe(
+        "The tenant's original checkpoint_timeout, which the rescue changes for a short time and then puts back. Empty if " +
+          'the tenant had no value of its own.',
+      )
       .optional(),
-    isReplayed: flag().describe('Set once the pageserver has all that remote storage could give it.').optional(),
-    term: decimal().describe('Term of the compute that has written last.').optional(),
+    isReplayed: flag()
+      .describe('True once the pageserver has read all usable WAL in remote storage, or there was none.')
+      .optional(),
+    term: decimal().describe('Term of the last compute that wrote to the timeline.').optional(),
     foreignTerm: foreignTerm(),
     compute: choice(COMPUTE_STATES)
       .describe(
-        'A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its WAL. ' +
-          'Foreign: it has written another history. Started: one was elected by itself, and may be a new one. Absent while none has shown itself.',
+        'What has become of a running compute. Found, Fenced: the rescue is reconnecting it to the new replicas. Resumed: ' +
+          'it goes on without a restart. Stuck: it does not send its WAL. Foreign: it has written another history. Started: ' +
+          "a compute was elected without the rescue's help, and may be a new one. Absent while no compute has connected.",
       )
       .optional(),
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })
-  .describe('How a timeline whose quorum is lost would go on, or the progress and the result of that.');
+  .describe(
+    'The rescue of a timeline that has lost its quorum: at first the plan, then the progress, and finally the result.',
+  );
 
 export function fingerprint() {
   return z.object({
-    fromLsn: lsn().describe('Where those bytes begin.'),
-    lsn: lsn().describe('Where they end.'),
-    digest: z.string().max(12).describe('The first 12 hex digits of their SHA-256.'),
-    readAt: timestamp().describe('When the operator first read them as committed.').optional(),
+    fromLsn: lsn().describe('The LSN at which the hashed WAL begins.'),
+    lsn: lsn().describe('The LSN at which the hashed WAL ends.'),
+    digest: z.string().max(12).describe('The first 12 hex digits of the SHA-256 of that WAL.'),
+    readAt: timestamp().describe('When the operator first saw that this WAL was committed.').optional(),
   });
 }
 
 export const rescueNotesSchema = z
   .object({
     keepsEmptyRecords: flag()
-      .describe('Set if the timeline goes on after WAL records without data, which the pageserver never uploads.')
+      .describe('True if the kept WAL ends in records that change no data. The pageserver never uploads such records.')
       .optional(),
-    hadQuorum: flag().describe('Set once a majority has had the history of the survivor.').optional(),
+    hadQuorum: flag()
+      .describe('True once a majority of the members has had the WAL of the replica that the rescue copies.')
+      .optional(),
     ownTerm: decimal().describe('The term in which the rescue writes its own WAL record.').optional(),
     lastCommits: fingerprint()
-      .describe('The last known bytes of the lost WAL. Only a compute that ran before the loss can send them again.')
+      .describe(
+        'A digest of the last known bytes of the lost WAL. Only a compute that ran before the loss can send those bytes again.',
+      )
       .optional(),
   })
-  .describe('What the rescue has to remember beside status.rescue.');
+  .describe('What the rescue stores in addition to status.rescue.');
 
 export const seedSchema = z
   .object({
-    lsn: lsn().describe('Where it begins.'),
-    relayUntilLsn: lsn().describe('Set if it serves the WAL up to here from remote storage.').optional(),
-    isProbe: flag().describe('Set if the restore container looks for later WAL in remote storage first.').optional(),
+    lsn: lsn().describe('The LSN at which the new replica begins.'),
+    relayUntilLsn: lsn()
+      .describe('If present, the new replica passes the WAL up to this LSN from remote storage to the pageserver.')
+      .optional(),
+    isProbe: flag().describe('True if the restore container first looks for later WAL in remote storage.').optional(),
     lastCommitUs: decimal()
       .describe(
-        "Time of the pageserver's last commit, in microseconds since 1970. Remote WAL is used only if it has that commit.",
+        "Time of the pageserver's last commit, in microseconds since 1970. WAL in remote storage is used only if it " +
+          'contains that commit.',
       )
       .optional(),
-    term: decimal().describe('Term of the compute that has written last.'),
+    term: decimal().describe('Term of the last compute that wrote to the timeline.'),
     foreignTerm: foreignTerm(),
     pgVersion: whole(1, 99).describe('Major version of Postgres.'),
-    generation: whole(0, 2 ** 32 - 1).describe('Generation of its membership configuration; 0 without one.'),
+    generation: whole(0, 2 ** 32 - 1).describe(
+      "Generation of the new replica's membership configuration; 0 if it has none.",
+    ),
     members: atomicList(
       z.object({
         id: safekeeperId().describe('Id of the member.'),
-        host: z.string().max(bounds.urlLengthMax).describe('Where computes reach it.'),
-        pgPort: whole(0, 65_535).describe('Its port for computes.'),
+        host: z.string().max(bounds.urlLengthMax).describe('The host at which computes reach the member.'),
+        pgPort: whole(0, 65_535).describe('The port at which computes reach the member.'),
       }),
       bounds.memberCountMax,
-    ).describe('The members in that configuration.'),
-    gone: ids().describe('Members that a person has given up.'),
+    ).describe("The members in the new replica's membership configuration."),
+    gone: ids().describe('Members that a person has declared gone for good.'),
   })
-  .describe('A replica without WAL, with which a rescue lets the timeline go on.');
+  .describe('A seed: a new replica without WAL, which a rescue creates so that the timeline can go on.');
 
 export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 'phase'> {
   return {

@@ -43,22 +43,24 @@ export const timelineSpecSchema = z
     members: listSet(safekeeperId(), bounds.memberCountMax)
       .min(1, 'must name at least one safekeeper')
       .describe(
-        'Ids of the safekeepers that keep this timeline. Where the replicas report a configuration, that one is ' +
-          'binding and this must agree. When absent and none is reported: the members when all of them last had the ' +
-          'timeline, otherwise all of the cluster if it has at most three.',
+        'Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this list ' +
+          'must agree with it. When absent, the operator uses that configuration. Without one, it uses the members that it ' +
+          'last saw with the timeline, or else all safekeepers of a cluster of at most three.',
       )
       .optional(),
     recovery: recoveryOverrideSchema
-      .describe("Settings for this timeline that differ from the cluster's recovery. When absent, none do.")
+      .describe(
+        "Recovery settings that override the cluster's spec.recovery for this timeline. When absent, the cluster's settings apply.",
+      )
       .optional(),
     paused: flag()
       .describe(
-        'Whether the operator only observes this timeline. The annotation safekeeper.dev/paused-until, an RFC ' +
-          '3339 time, does the same and expires by itself.',
+        'If true, the operator only observes this timeline, and restores nothing. For a pause that ends by itself, set ' +
+          'the annotation safekeeper.dev/paused-until to an RFC 3339 time instead.',
       )
       .prefault(false),
   })
-  .describe('The timeline of this object, and settings in which it differs from the cluster.')
+  .describe('Which timeline this object describes, and the settings in which that timeline differs from its cluster.')
   .transform(
     ({ clusterRef, tenantId, timelineId, members, recovery, ...same }): TimelineSpec => ({
       ...same,

@@ -59,78 +59,115 @@ const handledValue = (annotation: string) =>
 const replicaSchema = z.object({
   safekeeperId: safekeeperId().describe('Id of the safekeeper.'),
   state: choice(REPLICA_STATES).describe(
-    'Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had. ' +
-      'Damaged: WAL files are missing or wrong. Corrupt: the safekeeper cannot load the files. Deleted. Unreachable. ' +
-      'Unknown: the response was not understood.',
+    'State of the replica. Present: it is intact. Lost: the safekeeper does not have the timeline. Hollow: the ' +
+      'replica lacks WAL that it once had. Damaged: WAL files are missing or have wrong bytes. Corrupt: the safekeeper ' +
+      'cannot load the files. Deleted: the safekeeper reports that the timeline was deleted. Unreachable: the ' +
+      'safekeeper does not respond. Unknown: its response was not understood.',
   ),
-  generation: decimal().describe('Generation of its membership configuration.').optional(),
-  term: decimal().describe('The highest term that it has voted in.').optional(),
-  lastLogTerm: decimal().describe('Term of its last WAL record.').optional(),
-  flushLsn: lsn().describe('End of its durable WAL at observedAt.').optional(),
+  generation: decimal()
+    .describe("Generation (version) of the replica's membership configuration; 0 when it has none.")
+    .optional(),
+  term: decimal().describe('The highest term (election number) in which the replica has voted.').optional(),
+  lastLogTerm: decimal().describe("The term in which the replica's last WAL record was written.").optional(),
+  flushLsn: lsn().describe("End of the replica's durable WAL at observedAt.").optional(),
   commitLsn: lsn()
     .describe(
-      'End of the WAL that it knew to be committed at observedAt. A hollow replica shows the commits that it has to reach.',
+      'End of the WAL that the replica knew to be committed at observedAt. For a hollow replica, this is the LSN that ' +
+        'it has to reach again.',
     )
     .optional(),
   observedAt: timestamp()
-    .describe('When the terms and LSNs were read. Growing WAL alone updates them once an hour at most.')
+    .describe('When the terms and LSNs were read. If only the WAL has grown, they are updated once an hour at most.')
     .optional(),
-  lostSince: timestamp().describe('Start of the current loss.').optional(),
+  lostSince: timestamp().describe('When the current loss of this replica was first seen.').optional(),
   processStartedAt: timestamp()
     .describe('Start time of the safekeeper process that has reported the loss since lostSince.')
     .optional(),
   wasHollow: flag()
-    .describe('True while a replica that was Hollow is in a state that does not show whether it still lacks WAL.')
+    .describe(
+      'True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it still is.',
+    )
     .optional(),
-  wasDamaged: flag().describe('The same for one that was Damaged.').optional(),
-  message: message().describe('What is wrong with it, in one sentence.').optional(),
+  wasDamaged: flag()
+    .describe(
+      'True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it still is.',
+    )
+    .optional(),
+  message: message().describe('What is wrong with the replica, in one sentence.').optional(),
 });
 
 const baselineSchema = z.object({
-  startLsn: lsn().describe('Start of its WAL.'),
-  commitLsn: lsn().describe('End of the WAL that every member knew to be committed; 0/0 until all were seen together.'),
-  generation: decimal().describe('Generation of their membership configuration, if they had one.').optional(),
+  startLsn: lsn().describe("The LSN at which the timeline's WAL starts."),
+  commitLsn: lsn().describe(
+    'End of the WAL that every member knew to be committed; 0/0 until all members were seen with the timeline at the same time.',
+  ),
+  generation: decimal().describe("Generation of the members' membership configuration, if they had one.").optional(),
   highestCommitLsn: lsn().describe('The furthest position that any member knew to be committed.').optional(),
-  highestCommitTerm: decimal().describe('It was committed in this term at the latest.').optional(),
+  highestCommitTerm: decimal()
+    .describe('The WAL up to highestCommitLsn was committed in this term or an earlier one.')
+    .optional(),
   terms: atomicList(
-    z.object({ term: decimal().describe('The term.'), lsn: lsn().describe('Where its WAL begins.') }),
+    z.object({
+      term: decimal().describe('The term (election number).'),
+      lsn: lsn().describe("The LSN at which this term's WAL begins."),
+    }),
     TERMS_MAX,
   )
-    .describe('The last terms that wrote the WAL up to there.')
+    .describe('The last terms that wrote the WAL up to highestCommitLsn.')
     .optional(),
   fingerprint: fingerprint()
-    .describe('Identifies the last bytes of committed WAL. In a conflict with one term, those of the second history.')
+    .describe(
+      'A digest of the last bytes of committed WAL, which tells apart two histories with the same terms. While two such ' +
+        'histories are in conflict, it is the digest of the second one.',
+    )
     .optional(),
-  readAt: timestamp().describe('When that position was read as the furthest one.').optional(),
+  readAt: timestamp().describe('When the operator last read highestCommitLsn as the furthest commit.').optional(),
   rescue: z
     .string()
     .max(bounds.proposalIdLengthMax)
-    .describe('Id of the last rescue, which has chosen this history.')
+    .describe('Id of the last rescue. That rescue chose this history.')
     .optional(),
   conflict: atomicList(
     z.object({
-      term: decimal().describe('Its first term.'),
-      lsn: lsn().describe('The end of its commits, when it was found.'),
+      term: decimal().describe('The first term of this history after highestCommitLsn.'),
+      lsn: lsn().describe("The end of this history's commits when the conflict was found."),
     }),
     2,
   )
-    .describe('Set while nobody has chosen between two committed histories that follow highestCommitLsn.')
+    .describe(
+      'Two different histories that were both committed after highestCommitLsn. Present until one of them is chosen.',
+    )
     .optional(),
-  decidedLsn: lsn().describe('Where a rescue or force-donor has last chosen the history.').optional(),
-  owedLsn: lsn().describe('A commit that only the pageserver has shown, while members did not respond.').optional(),
-  resumedTerm: decimal().describe('Term of the running compute that the last rescue took over.').optional(),
-  replacedEndLsn: lsn().describe('End of a replaced history whose segments remote storage may still have.').optional(),
+  decidedLsn: lsn().describe('The LSN at which a rescue or force-donor last chose the history to keep.').optional(),
+  owedLsn: lsn()
+    .describe(
+      'An LSN after highestCommitLsn that the pageserver reported while members were unreachable. Removed once a ' +
+        'replica reaches it.',
+    )
+    .optional(),
+  resumedTerm: decimal()
+    .describe('Term of the compute that kept running through the last rescue, and sent its WAL again.')
+    .optional(),
+  replacedEndLsn: lsn()
+    .describe(
+      'The last known commit of a history that was replaced. Present while remote storage may still have WAL segments ' +
+        'of that history.',
+    )
+    .optional(),
   replacedSpan: z
     .object({
-      fromLsn: lsn().describe('Where the histories part.'),
-      untilLsn: lsn().describe('The highest commit that was known before the second history showed.'),
-      until: timestamp().describe('When the operator first read that commit.').optional(),
+      fromLsn: lsn().describe('The LSN at which the two histories diverge.'),
+      untilLsn: lsn().describe('The highest commit that was known before the second history appeared.'),
+      until: timestamp().describe('When the operator first read the commit at untilLsn.').optional(),
     })
-    .describe('Set with replacedBytes or conflict, so that a plan can say when the lost commits were made.')
+    .describe(
+      "The range of WAL that replacedBytes or conflict refers to. A rescue's plan uses it to say when the lost commits were made.",
+    )
     .optional(),
   replacedBytes: count()
     .describe(
-      'Set while nobody has accepted that Neon went on in this history by itself: the known commits that it replaced.',
+      'Bytes of known commits that were lost when Neon went on with another history by itself. Present until a person ' +
+        'accepts that loss.',
     )
     .optional(),
 });
@@ -140,45 +177,54 @@ const proposalSchema = z.object({
     .string()
     .max(bounds.proposalIdLengthMax)
     .describe(
-      'Value for the annotation. It identifies exactly this donor, recipient, members, generation and replica states.',
+      'The value to put into the annotation safekeeper.dev/approve or safekeeper.dev/force-donor. It is valid only for ' +
+        'this donor and recipient, and for the current members, generation and replica states.',
     ),
   forced: flag().describe(
-    'False: the recovery is safe; safekeeper.dev/approve runs it. True: it may lose WAL; ' +
-      'safekeeper.dev/force-donor runs it.',
+    'Whether the recovery may lose WAL. If false, the annotation safekeeper.dev/approve starts it. If true, only the ' +
+      'annotation safekeeper.dev/force-donor does.',
   ),
   donor: safekeeperId().describe('The safekeeper to copy from.'),
   recipient: safekeeperId().describe('The safekeeper to restore.'),
   members: memberIds().describe('The members of the timeline.'),
   generation: decimal().describe('Generation of the membership configuration; 0 when there is none.'),
-  walLostBytes: count().describe('When forced: committed WAL that the donor is known to lack, in bytes.').optional(),
-  interrupts: count().describe('Number of connected computes whose walproposer it restarts.').optional(),
+  walLostBytes: count()
+    .describe('Bytes of committed WAL that the donor is known to lack. Only if forced is true.')
+    .optional(),
+  interrupts: count()
+    .describe(
+      'Number of connected computes whose commits the recovery pauses briefly, by restarting their walproposer.',
+    )
+    .optional(),
 });
 
 const fencingMethod = () =>
   choice(FENCING_METHODS).describe(
-    'How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by ' +
-      'waiting, in recoveries that earlier versions stored.',
+    'How the votes of the lost replica were invalidated. ByTerms: by raising the term of the other replicas. ByGrace: ' +
+      'by waiting, which only earlier versions of the operator did.',
   );
-const forced = () => flag().describe('Whether a user forced this donor.');
+const forced = () => flag().describe('Whether a person forced the copy from this donor, although WAL may be lost.');
 
 const fenceSchema = z.object({
-  term: decimal().describe("The term that the peers' terms are raised to."),
-  decidedAt: timestamp().describe('When it was decided. It is reused for at most 12 hours.'),
+  term: decimal().describe('The term to which the remaining replicas are raised.'),
+  decidedAt: timestamp().describe('When the operator decided on this fence. A fence is reused for 12 hours at most.'),
   lost: atomicList(
     z.object({
       safekeeperId: safekeeperId().describe('A safekeeper that had lost the timeline.'),
-      processStartedAt: timestamp().describe('Start time that its process reported.'),
+      processStartedAt: timestamp().describe("Start time of that safekeeper's process."),
     }),
     bounds.replicaCountMax,
-  ).describe('The losses that it covers, each as long as that process runs.'),
+  ).describe(
+    'The lost replicas that this fence was raised for. The fence is valid for each of them until its safekeeper restarts.',
+  ),
 });
 
 const replacementSchema = z.object({
   safekeepers: memberIds().describe('Members that were replaced, or are being replaced.'),
-  hasMoved: flag().describe('Whether the new members have had the timeline.'),
+  hasMoved: flag().describe('Whether the new members have received the timeline.'),
   computeHasList: flag().describe(
-    'Whether a compute was seen on the new members, or the storage controller has told it. Until then its list of ' +
-      'safekeepers has to be changed.',
+    'Whether the compute has the new list of safekeepers: it was seen on the new members, or the storage controller ' +
+      "has told it. While false, the compute's neon.safekeepers still has to be changed.",
   ),
   neonSafekeepers: z
     .string()
@@ -188,13 +234,15 @@ const replacementSchema = z.object({
         'safekeeper 4 has not advertised yet.',
     ),
   problem: message()
-    .describe('Why the storage controller has not changed the members yet, like its last response.')
+    .describe(
+      'Why the storage controller has not changed the members yet, for example the error that it last returned.',
+    )
     .optional(),
 });
 
 const recoverySchema = z.object({
-  recipient: safekeeperId().describe('The safekeeper that is restored.'),
-  donor: safekeeperId().describe('The safekeeper that is copied.'),
+  recipient: safekeeperId().describe('The safekeeper that gets the copy.'),
+  donor: safekeeperId().describe('The safekeeper that sends the copy.'),
   fencing: fencingMethod(),
   forced: forced(),
   startedAt: timestamp().describe('When this attempt started.'),
@@ -205,15 +253,17 @@ const recoverySchema = z.object({
 });
 
 const historySchema = z.object({
-  recipient: safekeeperId().describe('The safekeeper that was restored.'),
-  donor: safekeeperId().describe('The safekeeper that was copied.'),
+  recipient: safekeeperId().describe('The safekeeper that got the copy.'),
+  donor: safekeeperId().describe('The safekeeper that sent the copy.'),
   fromLsn: lsn().describe('Start of the WAL that was copied.').optional(),
   toLsn: lsn().describe('End of the WAL that was copied.').optional(),
-  startedAt: timestamp().describe('When it started.'),
-  duration: z.string().max(bounds.durationLengthMax).describe('How long it took, like 12s.'),
+  startedAt: timestamp().describe('When the recovery started.'),
+  duration: z.string().max(bounds.durationLengthMax).describe('How long the recovery took, like 12s.'),
   fencing: fencingMethod(),
   forced: forced(),
-  outcome: choice(RECOVERY_OUTCOMES).describe('Result. Cancelled: the situation changed, or the operator stopped.'),
+  outcome: choice(RECOVERY_OUTCOMES).describe(
+    'Result of the recovery. Cancelled means that the situation changed, or that the operator stopped.',
+  ),
   reason: z.string().max(64).describe('Reason of a failure as one CamelCase word.').optional(),
   message: message().describe('Reason of a failure in one sentence.').optional(),
 });
@@ -222,50 +272,66 @@ export const timelineStatusSchema = z
   .object({
     observedGeneration: observedGeneration(),
     state: statusState(),
-    redundancy: z.string().max(16).describe('Replicas present / members, like 2/3.').optional(),
+    redundancy: z.string().max(16).describe('How many of the members have their replica, like 2/3.').optional(),
     message: message()
       .describe('Whether the timeline is safe, at risk or needs manual action, why, and what to do.')
       .optional(),
     members: memberIds().describe('The members of the timeline.').optional(),
     membersWhenWhole: memberIds()
-      .describe('The members when all of them last had the timeline. Absent while all of them have it.')
+      .describe(
+        'The list of members as it was the last time that every member had the timeline. Absent while every member has it.',
+      )
       .optional(),
     holders: memberIds()
-      .describe('Safekeepers that have had the timeline since then. Absent while just the members have it.')
+      .describe(
+        'Safekeepers that have had the timeline at any time since every member last had it. Absent while exactly the ' +
+          'members have it.',
+      )
       .optional(),
     deletedOn: memberIds()
-      .describe('Members that have responded "deleted", which they forget at a restart.')
+      .describe(
+        'Members that have responded that the timeline was deleted. The operator stores this because a safekeeper forgets ' +
+          'deletions when it restarts.',
+      )
       .optional(),
-    isDeletedAtController: flag().describe('Set once the storage controller has reported the deletion.').optional(),
+    isDeletedAtController: flag()
+      .describe('True once the storage controller has reported that the timeline was deleted.')
+      .optional(),
     advice: z
       .object({
         text: message().describe('What to do.'),
-        command: message().describe('The command for that, if there is one.').optional(),
+        command: message().describe('The command that carries out this step, if there is one.').optional(),
         invocation: invocationSchema().optional(),
       })
-      .describe('The advice of the message. Absent without any.')
+      .describe('The step that status.message recommends, for scripts. Absent when there is nothing to do.')
       .optional(),
     alternative: z
       .object({
-        onlyIf: message().describe('When it is right. It completes "only if".'),
-        price: message().describe('What it gives up.'),
+        onlyIf: message().describe('The condition under which this step is right, worded to follow "only if".'),
+        price: message().describe('What you lose by taking this step.'),
         text: message().describe('What to do.'),
-        command: message().describe('The command for that, if there is one.').optional(),
+        command: message().describe('The command that carries out this step, if there is one.').optional(),
         invocation: invocationSchema().optional(),
       })
       .meta({ 'x-kubernetes-map-type': 'atomic' })
-      .describe('A way out that costs something, if the step of the message is impossible or does not help.')
+      .describe(
+        'A step that gives something up. It is meant for when the step in status.message is impossible or does not help.',
+      )
       .optional(),
     remedy: z
       .string()
       .max(64)
-      .describe('What the message advises as one CamelCase word, where the reason does not say it.')
+      .describe(
+        'The kind of step that status.message recommends, as one CamelCase word. Present only if the reason does not ' +
+          'imply the step.',
+      )
       .optional(),
     baseline: baselineSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe(
-        'The stored history of the timeline: how far its WAL was committed, and in which terms. It outlives the replicas. A replica that contradicts it is hollow. ' +
-          'Growing WAL alone updates it once an hour at most.',
+        'The stored history of the timeline: how far its WAL was committed, and in which terms. It is kept even if all ' +
+          'replicas are lost. A replica that contradicts it counts as hollow. If only the WAL has grown, this field is ' +
+          'updated once an hour at most.',
       )
       .optional(),
     replicas: atomicList(replicaSchema, bounds.replicaCountMax).describe('The replicas, as last observed.').optional(),
@@ -281,12 +347,15 @@ export const timelineStatusSchema = z
     rescue: rescueSchema.optional(),
     replacement: replacementSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
-      .describe('Set when members are replaced by spec.replace or spec.drain of the cluster.')
+      .describe("Progress of replacing members, if the cluster's spec.replace or spec.drain names one of them.")
       .optional(),
-    fencedTerm: decimal().describe('The highest term that a recovery has fenced with.').optional(),
+    fencedTerm: decimal().describe('The highest term to which a recovery has raised the replicas.').optional(),
     fence: fenceSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
-      .describe('The last fence. Further attempts reuse it, so that a walproposer is restarted only once.')
+      .describe(
+        "The last fence: the raising of the replicas' term before a copy. Further attempts at the copy reuse the fence, " +
+          "so that the compute's commits pause only once.",
+      )
       .optional(),
     history: atomicList(historySchema, bounds.historyCountMax)
       .describe('The last recoveries, newest first.')
@@ -302,7 +371,10 @@ export const timelineStatusSchema = z
         branches: z
           .string()
           .max(PACKED_BRANCHES_LENGTH_MAX)
-          .describe('Branches of WAL that was given up, as in the ledger.')
+          .describe(
+            'What the operator knows about branches that begin in WAL that was given up, in the same encoding as in its ' +
+              'ConfigMaps (the ledger).',
+          )
           .optional(),
       })
       .meta({ 'x-kubernetes-map-type': 'atomic' })

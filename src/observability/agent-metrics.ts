@@ -57,13 +57,13 @@ export function createAgentMetrics(registry: Registry, agent: ObservedAgent): Ag
   return {
     requests: new Counter({
       name: `${PREFIX}http_requests_total`,
-      help: 'Served requests; status "broken" for a response that did not reach its end.',
+      help: 'Requests served. The status is "broken" if the response was not sent completely.',
       labelNames: ['method', 'route', 'status'],
       registers,
     }),
     requestSeconds: new Histogram({
       name: `${PREFIX}http_request_duration_seconds`,
-      help: 'From the headers of a request to the end of its response.',
+      help: 'Time from receiving the headers of a request until the end of its response.',
       labelNames: ['method', 'route'],
       buckets: LATENCY_BUCKETS_SECONDS,
       registers,
@@ -99,7 +99,7 @@ function registerState(registry: Registry, agent: ObservedAgent): void {
     });
   gauge('timelines', 'Timelines that are served.', () => agent.timelines());
   gauge('unloaded_directories', 'Timeline directories that could not be loaded.', () => agent.unloadedDirectories());
-  gauge('tombstones', 'Deletions that are remembered.', () => agent.tombstones());
+  gauge('tombstones', 'Deleted timelines that the agent still remembers as deleted.', () => agent.tombstones());
 }
 
 function registerRunningTransfers(registry: Registry, agent: ObservedAgent): void {

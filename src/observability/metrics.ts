@@ -51,22 +51,37 @@ export function createRuntimeMetrics(registry: Registry): RuntimeMetrics {
   const histogram = <Label extends string>(name: string, help: string, labelNames: Label[]) =>
     new Histogram({ name, help, labelNames, registers, buckets: LATENCY_BUCKETS_SECONDS });
   const metrics: RuntimeMetrics = {
-    queueDepth: gauge('workqueue_depth', 'Keys that wait for a worker.', ['name', 'priority']),
-    queueAdds: counter('workqueue_adds_total', 'Keys that were added to the queue.', ['name']),
-    queueRetries: counter('workqueue_retries_total', 'Keys put back after a failure.', ['name']),
-    queueWaitSeconds: histogram('workqueue_queue_duration_seconds', 'How long keys waited for a worker.', ['name']),
+    queueDepth: gauge('workqueue_depth', 'Items in the work queue that wait for a worker.', ['name', 'priority']),
+    queueAdds: counter('workqueue_adds_total', 'Items that were added to the work queue.', ['name']),
+    queueRetries: counter('workqueue_retries_total', 'Items that were put back into the work queue after a failure.', [
+      'name',
+    ]),
+    queueWaitSeconds: histogram(
+      'workqueue_queue_duration_seconds',
+      'How long items waited in the work queue for a worker.',
+      ['name'],
+    ),
     reconciles: counter('controller_reconcile_total', 'Reconciles by result.', ['controller', 'result']),
     reconcileSeconds: histogram('controller_reconcile_duration_seconds', 'How long reconciles took.', ['controller']),
     activeWorkers: gauge('controller_active_workers', 'Workers that are busy.', ['controller']),
-    apiCalls: counter('kube_api_requests_total', 'Responses of the API server.', ['method', 'code']),
-    listSeconds: histogram('reflector_list_duration_seconds', 'How long complete lists took.', ['resource']),
-    watchRestarts: counter('reflector_watch_restarts_total', 'Watches that ended.', ['resource', 'reason']),
-    watchMalformedLines: counter('reflector_watch_malformed_lines_total', 'Watch lines that could not be parsed.', [
+    apiCalls: counter('kube_api_requests_total', 'Responses of the Kubernetes API server.', ['method', 'code']),
+    listSeconds: histogram(
+      'reflector_list_duration_seconds',
+      'How long it took to list all Kubernetes objects of a resource.',
+      ['resource'],
+    ),
+    watchRestarts: counter('reflector_watch_restarts_total', 'Watches of Kubernetes resources that ended, by reason.', [
       'resource',
+      'reason',
     ]),
-    cachedObjects: gauge('reflector_cached_objects', 'Objects in the cache.', ['resource']),
+    watchMalformedLines: counter(
+      'reflector_watch_malformed_lines_total',
+      'Lines in the response to a Kubernetes watch that could not be parsed.',
+      ['resource'],
+    ),
+    cachedObjects: gauge('reflector_cached_objects', "Kubernetes objects in the operator's cache.", ['resource']),
     eventsSent: counter('kube_events_total', 'Kubernetes events by outcome.', ['outcome']),
-    leader: gauge('leader_election_leader', '1 while this process holds the lease.', ['name']),
+    leader: gauge('leader_election_leader', '1 while this process is the leader, which holds the Lease.', ['name']),
   };
   // Names of controller-runtime and client-go.
   registerAlias(registry, metrics.reconciles, 'controller_runtime_reconcile_total');

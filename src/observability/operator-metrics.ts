@@ -88,19 +88,19 @@ export function createOperatorMetrics(registry: Registry, operator: ObservedOper
   return {
     outcomes: new Counter({
       name: `${PREFIX}timeline_outcomes_total`,
-      help: 'Outcomes of timelines that were announced with an event, refusals included, by reason.',
+      help: 'Changes in the state of timelines that the operator has reported, by the reason of their event. Refusals count too.',
       labelNames: ['reason'],
       registers,
     }),
     recoveries: new Counter({
       name: `${PREFIX}recoveries_total`,
-      help: 'Recoveries that have ended, by result and by how the lost replica was fenced.',
+      help: 'Recoveries that have ended, by result and by how the votes of the lost replica were invalidated (fencing).',
       labelNames: ['result', 'fencing'],
       registers,
     }),
     recoverySeconds: new Histogram({
       name: `${PREFIX}recovery_duration_seconds`,
-      help: 'From the decision to restore a replica to its end.',
+      help: 'Time from the decision to restore a replica until the end of that recovery.',
       labelNames: ['result'],
       buckets: RECOVERY_BUCKETS_SECONDS,
       registers,
@@ -117,12 +117,12 @@ export function createOperatorMetrics(registry: Registry, operator: ObservedOper
     }),
     elections: new Counter({
       name: `${PREFIX}fence_elections_total`,
-      help: 'How often connected computes had to be elected anew because a recovery raised the terms.',
+      help: 'How often a recovery forced a connected compute into a new election, which briefly pauses its commits.',
       registers,
     }),
     unexpectedErrors: new Counter({
       name: `${PREFIX}unexpected_errors_total`,
-      help: 'Unexpected errors of the operator, and reconciles that did not end in time: please report anything above 0.',
+      help: 'Unexpected errors of the operator, and reconciles that did not end in time. Please report any value above 0.',
       labelNames: ['controller'],
       registers,
     }),
@@ -160,9 +160,14 @@ function registerState(registry: Registry, operator: ObservedOperator): void {
     });
   const timelines = onceATurn(() => tally(operator.timelines()));
   const clusters = () => tally(operator.clusters());
-  gauge('timelines', 'Timelines, with or without an object, by the reason of Ready.', timelines, ({ ready }) => ready);
+  gauge(
+    'timelines',
+    'Timelines, with or without a SafekeeperTimeline, by the reason of their condition Ready.',
+    timelines,
+    ({ ready }) => ready,
+  );
   gauge('timelines_stalled', 'Timelines that need manual action, by reason.', timelines, ({ stalled }) => stalled);
-  gauge('clusters', 'SafekeeperClusters by the reason of Ready.', clusters, ({ ready }) => ready);
+  gauge('clusters', 'SafekeeperClusters, by the reason of their condition Ready.', clusters, ({ ready }) => ready);
   gauge(
     'clusters_stalled',
     'SafekeeperClusters that need manual action, by reason.',
@@ -177,7 +182,7 @@ function registerState(registry: Registry, operator: ObservedOperator): void {
     );
   gauge(
     'protection_findings',
-    'Why a lost disk of a cluster might not be healed, by reason.',
+    'Problems that could keep a lost disk of a cluster from being healed, by reason.',
     findings,
     ({ stalled }) => stalled,
   );
@@ -213,7 +218,9 @@ function registerRedundancy(
   const clusterLabels: ('namespace' | 'cluster')[] = ['namespace', 'cluster'];
   gauge(
     'timelines_redundancy',
-    'Timelines by redundancy: full, reduced, quorum (the next failure may lose commits), below, unknown.',
+    'Timelines by redundancy. full: no replica is missing. reduced: some are missing, but one more may fail. quorum: ' +
+      'the next failure may lose commits. below: the quorum is lost. unknown: the replicas were not read yet, or too ' +
+      'many are unreachable or deleted.',
     [...clusterLabels, 'redundancy'],
     () =>
       [...countByLabels(timelines(), ({ redundancy }) => redundancy)].map(({ labels, count }) => {
@@ -239,7 +246,7 @@ function registerRedundancy(
   );
   gauge(
     'cluster_asleep',
-    '1 for a paused cluster of which no safekeeper is reachable; otherwise absent.',
+    '1 if the cluster is paused and none of its safekeepers is reachable; otherwise absent.',
     clusterLabels,
     () =>
       [...operator.scans()].flatMap(({ namespace, cluster, isAsleep }) =>
@@ -248,7 +255,7 @@ function registerRedundancy(
   );
   gauge(
     'oldest_loss_timestamp_seconds',
-    'Time of the oldest loss of a replica that is still lost; absent while none is.',
+    'When the oldest of the current losses of a replica began; absent while no replica is lost.',
     clusterLabels,
     () => oldestLosses(timelines().keys()),
   );
@@ -278,8 +285,16 @@ function registerReplacements(registry: Registry, operator: ObservedOperator): v
       },
     });
   gauge('', 'Timelines of a safekeeper that is being replaced.', ({ timelines }) => timelines);
-  gauge('_copied', 'Timelines of it that have all their replicas again.', ({ copied }) => copied);
-  gauge('_waiting', 'Timelines of it whose compute was not seen with the new safekeepers.', ({ waiting }) => waiting);
+  gauge(
+    '_copied',
+    'Timelines of a safekeeper that is being replaced, which have all their replicas again.',
+    ({ copied }) => copied,
+  );
+  gauge(
+    '_waiting',
+    'Timelines of a safekeeper that is being replaced, whose compute has not been seen using the new list of safekeepers.',
+    ({ waiting }) => waiting,
+  );
 }
 
 type Readings<Label extends string> = Iterable<{

@@ -29,7 +29,7 @@ export function createRestoreMetrics(registry: Registry, restore: ObservedRestor
     });
   const byOutcome = new Gauge({
     name: `${PREFIX}timelines`,
-    help: 'Timelines by outcome; pending ones are waiting or were not tried.',
+    help: 'Timelines by the outcome of their restore. "pending" counts those that are waiting or were not tried.',
     labelNames: ['outcome'],
     collect() {
       for (const [outcome, count] of Object.entries(restore.timelines())) this.set({ outcome }, count);
@@ -39,9 +39,13 @@ export function createRestoreMetrics(registry: Registry, restore: ObservedRestor
   registry.registerMetric(byOutcome);
   gauge('running', '1 while the restore runs.', () => (restore.exitCode() === undefined ? 1 : 0));
   gauge('bytes', 'Bytes of files that were copied.', () => restore.bytes());
-  gauge('duration_seconds', 'Duration so far.', () => restore.durationSeconds());
-  gauge('finished_timestamp_seconds', 'Time of its end.', () => restore.finishedSeconds());
-  gauge('exit_code', '0 all restored, 1 nothing restored, 3 refused for safety, 4 partly restored.', () =>
-    restore.exitCode(),
+  gauge('duration_seconds', 'How long the restore has been running, or how long it took.', () =>
+    restore.durationSeconds(),
+  );
+  gauge('finished_timestamp_seconds', 'When the restore ended.', () => restore.finishedSeconds());
+  gauge(
+    'exit_code',
+    'Exit code of the restore. 0: everything restored. 1: nothing restored. 3: refused for safety. 4: partly restored.',
+    () => restore.exitCode(),
   );
 }

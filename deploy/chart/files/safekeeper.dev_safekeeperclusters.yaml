@@ -21,11 +21,11 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Ready")].status
           name: Ready
           type: string
-        - description: What is going on, or why nothing does.
+        - description: The current state, as one word.
           jsonPath: .status.state
           name: Status
           type: string
-        - description: Timelines known.
+        - description: All timelines that the operator knows of.
           jsonPath: .status.timelines.total
           name: Timelines
           type: integer
@@ -33,7 +33,7 @@ spec:
           jsonPath: .status.timelines.degraded
           name: Degraded
           type: integer
-        - description: Timelines with a restore under way or about to start.
+        - description: Timelines of which a replica is being restored, or is about to be.
           jsonPath: .status.timelines.recovering
           name: Recovering
           type: integer
@@ -57,7 +57,8 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
-          description: The safekeepers of a Neon cluster, and how lost replicas are restored. Deleting it deletes no timeline.
+          description: The safekeepers of a Neon cluster, and how lost replicas are restored. Deleting this object deletes no
+            timeline.
           properties:
             apiVersion:
               description: Version of the API.
@@ -98,15 +99,15 @@ spec:
                       type: object
                   type: object
                 discovery:
-                  description: Where to find the safekeepers, instead of listing them in safekeepers. When absent, safekeepers lists them.
+                  description: How the operator finds the safekeepers by itself. When absent, spec.safekeepers has to list them.
                   properties:
                     disruptionBudget:
                       default: true
-                      description: "Whether the operator makes a PodDisruptionBudget for these pods: one eviction at a time, and none while
-                        timelines have no replica to spare."
+                      description: Whether the operator keeps a PodDisruptionBudget for these pods. The budget allows one eviction at a time,
+                        and none while a timeline has no replica to spare.
                       type: boolean
                     pods:
-                      description: Pods of this namespace.
+                      description: The safekeepers' pods, which must be in the namespace of this object.
                       properties:
                         host:
                           description: Host name of a pod, such as {pod}.safekeepers.{namespace}.svc. When absent, the pod's IP address.
@@ -138,7 +139,7 @@ spec:
                               items:
                                 properties:
                                   key:
-                                    description: The label.
+                                    description: The key of the label.
                                     maxLength: 317
                                     pattern: ^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$
                                     type: string
@@ -154,7 +155,7 @@ spec:
                                       - DoesNotExist
                                     type: string
                                   values:
-                                    description: The values for In and NotIn. When absent, there are none, as Exists and DoesNotExist need it.
+                                    description: The values for In and NotIn. When absent, the list is empty, which Exists and DoesNotExist require.
                                     items:
                                       maxLength: 63
                                       pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
@@ -202,18 +203,19 @@ spec:
                     - pods
                   type: object
                 drain:
-                  description: Safekeepers that still run and are to be taken out of service. The storage controller moves their
-                    timelines; those without a membership configuration stay. When absent, none is.
+                  description: Safekeepers that still run and are to be taken out of service. The storage controller moves their timelines
+                    to other safekeepers. Timelines without a membership configuration are not moved. When absent, no
+                    safekeeper is drained.
                   items:
                     properties:
                       safekeeper:
-                        description: The safekeeper that gives up its timelines.
+                        description: The safekeeper whose timelines are moved away.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       to:
-                        description: Another safekeeper of this cluster, which gets them.
+                        description: The safekeeper of this cluster to which the timelines are moved.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -232,11 +234,12 @@ spec:
                       rule: self.all(a, !self.exists(b, b.safekeeper == a.to))
                 inventory:
                   default: {}
-                  description: How the operator finds timelines, and which of them get an object.
+                  description: How the operator finds timelines, and which of them get a SafekeeperTimeline object.
                   properties:
                     interval:
                       default: 10s
-                      description: How often each safekeeper is asked for its list of timelines, which shows losses.
+                      description: How often the operator asks each safekeeper for its list of timelines. A timeline that is missing from a
+                        list shows a lost replica.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -249,13 +252,14 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('1h')"
                     prune:
                       default: true
-                      description: Whether the operator removes its own objects of timelines that were deleted. It never removes objects made
-                        by people, and never deletes a timeline.
+                      description: Whether the operator removes the SafekeeperTimelines that it has created, once their timelines are deleted.
+                        It never removes objects made by people, and never deletes a timeline.
                       type: boolean
                     timelines:
                       default: All
-                      description: "Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only those in
-                        trouble, until 24 hours after healing. None: no timeline; they are healed all the same."
+                      description: "Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines in
+                        trouble, until 24 hours after they have healed. None: no timeline. Timelines are healed with or
+                        without an object."
                       enum:
                         - All
                         - UnderReplicated
@@ -263,8 +267,9 @@ spec:
                       type: string
                     verifyInterval:
                       default: 1h
-                      description: At least how often the status of each replica is read, although the lists show no loss. The reads are
-                        spread evenly over this time. Whether WAL files are missing is checked in six times this time.
+                      description: The operator reads the status of each replica at least this often, even if no replica seems lost. It
+                        spreads the reads evenly over this interval. Checking all replicas for missing WAL files takes
+                        six times as long.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -284,16 +289,19 @@ spec:
                         (timestamp((self.verifyInterval.contains('d') ? int(self.verifyInterval.split('d')[0]) : 0) *
                         86399) - timestamp(0))"
                 pageservers:
-                  description: The pageservers. A timeline whose WAL ends before what they have is not safe, and one without a replica can
-                    go on from there. The operator only reads them, except in a rescue. When absent, they are not asked.
+                  description: Neon's pageservers. With them the operator notices replicas that lack WAL which a pageserver has already
+                    read, and can rescue a timeline that has lost all its replicas. Only a rescue changes anything on a
+                    pageserver. When absent, the operator asks no pageserver.
                   properties:
                     autoRescue:
                       default: false
-                      description: Whether a timeline whose quorum is lost goes on without a person, if that gives up nothing that is known to
-                        exist, and it was seen at rest. A volume that is found later cannot join.
+                      description: Whether the operator rescues a timeline that has lost its quorum without asking you. It does so only if no
+                        known commit is lost, and if the timeline was idle before the loss or its compute has
+                        reconnected since. A lost volume that turns up after the rescue cannot be used again.
                       type: boolean
                     pods:
-                      description: Their pods, in this namespace. When it and urls are absent, the storage controller names them.
+                      description: The pageservers' pods, in this namespace. When pods and urls are absent, the operator asks the storage
+                        controller for the addresses.
                       properties:
                         host:
                           description: Host name of a pod, such as {pod}.pageservers.{namespace}.svc. When absent, the pod's IP address.
@@ -325,7 +333,7 @@ spec:
                               items:
                                 properties:
                                   key:
-                                    description: The label.
+                                    description: The key of the label.
                                     maxLength: 317
                                     pattern: ^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$
                                     type: string
@@ -341,7 +349,7 @@ spec:
                                       - DoesNotExist
                                     type: string
                                   values:
-                                    description: The values for In and NotIn. When absent, there are none, as Exists and DoesNotExist need it.
+                                    description: The values for In and NotIn. When absent, the list is empty, which Exists and DoesNotExist require.
                                     items:
                                       maxLength: 63
                                       pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
@@ -409,7 +417,8 @@ spec:
                         - name
                       type: object
                     urls:
-                      description: Addresses of their management APIs. When it and pods are absent, the storage controller names them.
+                      description: Addresses of the pageservers' management APIs. When urls and pods are absent, the operator asks the storage
+                        controller for the addresses.
                       items:
                         maxLength: 512
                         pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
@@ -427,14 +436,16 @@ spec:
                       rule: "!(has(self.urls) && has(self.pods))"
                 paused:
                   default: false
-                  description: Whether the operator only observes this cluster and its timelines. The annotation
-                    safekeeper.dev/paused-until, an RFC 3339 time, does the same and expires by itself.
+                  description: If true, the operator only observes this cluster and its timelines, and restores nothing. For a pause that
+                    ends by itself, set the annotation safekeeper.dev/paused-until to an RFC 3339 time instead.
                   type: boolean
                 protection:
-                  description: Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.
+                  description: How the operator protects the safekeepers' pods, which another chart or operator owns. Requires
+                    spec.discovery. When absent, protection is off.
                   properties:
                     acceptedFindings:
-                      description: Findings that neither make the condition Protected False nor raise an alert. When absent, all do.
+                      description: Risks that you accept, named by the reason of their finding. They neither make the condition Protected
+                        False nor raise an alert. When absent, no finding is accepted.
                       items:
                         enum:
                           - MajorityOnOneNode
@@ -453,19 +464,21 @@ spec:
                       x-kubernetes-list-type: set
                     failurePolicy:
                       default: Ignore
-                      description: While the webhook is down, a new pod that lacks the container waits (Fail, recommended) or starts without
-                        it (Ignore).
+                      description: "What happens to a new pod that lacks the restore container while the operator's webhook is down. Fail
+                        (recommended): the pod is not created until the webhook is back. Ignore: the pod starts without
+                        the container."
                       enum:
                         - Ignore
                         - Fail
                       type: string
                     guardRollouts:
                       default: false
-                      description: Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.
+                      description: Whether the operator makes rollouts replace one pod at a time, and holds them back while a timeline has no
+                        replica to spare.
                       type: boolean
                     imagePullSecrets:
-                      description: Added to the pods, to pull the operator's image. An empty list says that it needs none. When absent, the
-                        pods' own are used.
+                      description: Pull secrets that are added to the safekeepers' pods, so that they can pull the operator's image. An empty
+                        list says that the image needs no secret. When absent, only the pods' own pull secrets are used.
                       items:
                         properties:
                           name:
@@ -489,8 +502,9 @@ spec:
                       description: Whether new pods get an init container that refills an empty disk before the safekeeper starts.
                       type: boolean
                     replaceVolumesAfter:
-                      description: How long a safekeeper on a node that is down, or drained in an upgrade, must be silent before the operator
-                        replaces its local volume. When absent, it never does.
+                      description: The operator gives a safekeeper a new local volume after the safekeeper has shown no sign of life for this
+                        long, if its node is down or was drained in an upgrade. When absent, the operator never replaces
+                        a volume.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -502,12 +516,13 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('168h')"
                     restartPods:
-                      description: Whether the operator restarts pods that lack that container, one at a time. When absent, only new pods get
-                        it.
+                      description: Whether the operator restarts existing pods that lack the init container restore, one at a time, so that
+                        they get it. When absent, only new pods get the container.
                       type: boolean
                     runAsUser:
-                      description: The safekeepers' user id, for the container in pods that name none. When absent, it may start as root to
-                        find that out.
+                      description: The user id of the safekeeper processes. The restore container runs as this user in pods that name no user.
+                        When absent, the container may start as root, and then switches to the owner of the volume's
+                        files.
                       format: int32
                       maximum: 2147483647
                       minimum: 1
@@ -530,8 +545,8 @@ spec:
                       type: string
                     gracePeriod:
                       default: 30s
-                      description: How long a replica must be lost without interruption before it is restored, in case its safekeeper returns
-                        with the disk. The clocks of two operators must differ by less than this.
+                      description: How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back
+                        with its disk. The clocks of the nodes that run the operator must differ by less than this.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -544,7 +559,7 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     maxConcurrent:
                       default: 8
-                      description: Copies that run at once in the whole cluster.
+                      description: The most copies that may run at once in the whole cluster.
                       format: int32
                       maximum: 256
                       minimum: 1
@@ -562,21 +577,21 @@ spec:
                           rule: self.matches("^(100|[1-9]?[0-9])%$")
                     maxPerDonor:
                       default: 4
-                      description: Copies that run at once from one safekeeper.
+                      description: The most copies that one safekeeper may send at once.
                       format: int32
                       maximum: 64
                       minimum: 1
                       type: integer
                     maxPerRecipient:
                       default: 4
-                      description: Copies that run at once to one safekeeper.
+                      description: The most copies that one safekeeper may receive at once.
                       format: int32
                       maximum: 64
                       minimum: 1
                       type: integer
                     maxRate:
-                      description: "Bytes a second that all copies to one safekeeper may take together, on average: after a copy the next one
-                        waits. When absent there is no limit."
+                      description: Limit for the average rate of all copies to one safekeeper, in bytes a second. A running copy is not slowed
+                        down; instead the next copy starts later. When absent, there is no limit.
                       maxLength: 128
                       pattern: ^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)( ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))(
                         ?B)?(/s)?$
@@ -632,8 +647,8 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
                       default: 5m
-                      description: How long to wait for unreachable members. After that they are left out if the others are enough; otherwise
-                        recovery stays blocked and the status says so.
+                      description: How long a recovery waits for unreachable members. After that it goes on without them if enough other
+                        members respond. Otherwise the recovery stays blocked, and the status says so.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -647,21 +662,21 @@ spec:
                     witnesses:
                       default: All
                       description: "Which other members must respond before a replica is restored. All: every member that has not lost the
-                        timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
-                        acknowledged commit, which is 2 of 3."
+                        timeline, but after unknownTimeout only as many as with Quorum. Quorum: so many members that one
+                        of them has every acknowledged commit, which is 2 of 3."
                       enum:
                         - All
                         - Quorum
                       type: string
                   type: object
                 replace:
-                  description: Safekeepers that are gone for good. The storage controller moves timelines with a membership configuration,
-                    the operator copies the others. A safekeeper that still responds is not replaced. When absent, none
-                    is.
+                  description: Safekeepers that are gone for good, each with the safekeeper that takes its place. The storage controller
+                    moves timelines that have a membership configuration, and the operator copies the other timelines. A
+                    safekeeper that still responds is not replaced. When absent, no safekeeper is replaced.
                   items:
                     properties:
                       by:
-                        description: Another safekeeper of this cluster, which gets its timelines.
+                        description: The safekeeper of this cluster that takes over the timelines of the replaced one.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -685,7 +700,7 @@ spec:
                     - message: must not name a successor that is replaced itself
                       rule: self.all(a, !self.exists(b, b.safekeeper == a.by))
                 safekeepers:
-                  description: The safekeepers of this cluster. When absent, discovery finds them.
+                  description: The safekeepers of this cluster. When absent, the operator finds them as spec.discovery says.
                   items:
                     properties:
                       id:
@@ -695,7 +710,7 @@ spec:
                         minimum: 0
                         type: integer
                       peerUrl:
-                        description: Address at which the other safekeepers reach it. When absent, the same as url.
+                        description: Address at which the other safekeepers reach this safekeeper's HTTP API. When absent, they use url.
                         maxLength: 512
                         pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
                         type: string
@@ -724,8 +739,9 @@ spec:
                     - message: "must not have the same url twice: every safekeeper has its own id and address"
                       rule: self.all(a, self.exists_one(b, b.url == a.url))
                 storageController:
-                  description: A storage controller, which knows which timelines belong on which safekeeper. A timeline that it no longer
-                    names is never restored. When absent, the safekeepers' own lists are the only source.
+                  description: Neon's storage controller, which knows which timelines belong on which safekeeper. A timeline that the
+                    controller no longer lists is never restored. When absent, the operator learns of timelines only
+                    from the safekeepers.
                   properties:
                     tokenSecretRef:
                       description: The Secret with the bearer token. Changes take effect within 10 s. When absent, no token is sent.
@@ -766,7 +782,7 @@ spec:
                     pageservers. When absent, the system's CAs are trusted.
                   properties:
                     caConfigMapRef:
-                      description: The ConfigMap to use instead of caSecretRef. When absent, caSecretRef is used.
+                      description: A ConfigMap with the CA certificates, as an alternative to caSecretRef. When absent, caSecretRef is used.
                       properties:
                         key:
                           default: ca.crt
@@ -790,7 +806,7 @@ spec:
                       type: object
                     caSecretRef:
                       description: The Secret with the CA certificates of the safekeepers. When it and caConfigMapRef are absent, the system's
-                        are trusted.
+                        CAs are trusted.
                       properties:
                         key:
                           default: ca.crt
@@ -813,7 +829,7 @@ spec:
                         - name
                       type: object
                     clientCertSecretRef:
-                      description: The Secret with the client certificate. When absent, none is presented.
+                      description: The Secret with the client certificate. When absent, the operator presents no certificate.
                       properties:
                         certKey:
                           default: tls.crt
@@ -845,7 +861,8 @@ spec:
                         - name
                       type: object
                     serverName:
-                      description: The name that certificates must carry. When absent, the host of each URL.
+                      description: The host name that the safekeepers' certificates must contain. When absent, the host of each URL is
+                        expected.
                       maxLength: 253
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
@@ -871,9 +888,10 @@ spec:
               description: What the operator observed. Only the operator writes it.
               properties:
                 baselines:
-                  description: Timelines without an object, each with the start of its WAL and the end of what all members had committed.
-                    By these a restarted operator notices that timelines were lost everywhere and created again. Of many
-                    timelines it is a sample. Growing WAL alone updates it once an hour.
+                  description: "For timelines without a SafekeeperTimeline: the LSN at which the WAL starts, and the LSN up to which all
+                    members had committed it. A restarted operator uses these to notice a timeline that was lost on all
+                    safekeepers and created again. With many timelines, only a sample is listed. If only the WAL has
+                    grown, the list is updated once an hour."
                   items:
                     maxLength: 128
                     pattern: ^[0-9a-f]{32}/[0-9a-f]{32}( [0-9A-F]{1,8}/[0-9A-F]{1,8}){2}$
@@ -882,13 +900,14 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 conditions:
-                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed);
-                    Paused; QuorumIntact (False when commits may be lost); Available (False when commits have probably
-                    stopped); on a cluster also Protected (True when a lost disk would be healed).
+                  description: The conditions of this object. Ready is True when every replica is present. Reconciling is True while a
+                    change is in progress. Stalled is True when manual action is needed. Paused is True during a pause.
+                    QuorumIntact is False when commits may be lost. Available is False when commits have probably
+                    stopped. A cluster also has Protected, which is True when a lost disk would be healed.
                   items:
                     properties:
                       lastTransitionTime:
-                        description: When status last changed.
+                        description: When the status of this condition last changed.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -897,7 +916,7 @@ spec:
                         maxLength: 32768
                         type: string
                       observedGeneration:
-                        description: The metadata.generation of the spec that it is based on.
+                        description: The metadata.generation of the spec that this condition is based on.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -917,7 +936,7 @@ spec:
                         type: string
                       type:
                         description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
-                          Protected, and one for each notice."
+                          Protected, and a condition for each further warning."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -934,7 +953,7 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 healing:
-                  description: Progress of the copies. Absent while none is running or queued.
+                  description: Progress of restoring lost replicas. Absent while no copy is running or queued.
                   properties:
                     by:
                       description: "Who copies: the operator, or the restore container of a pod."
@@ -943,7 +962,7 @@ spec:
                         - Restore
                       type: string
                     expectedEndAt:
-                      description: When the last one would be restored at that rate.
+                      description: When all remaining timelines would be restored at the rate timelinesPerHour.
                       format: date-time
                       maxLength: 64
                       type: string
@@ -954,7 +973,7 @@ spec:
                       minimum: 0
                       type: integer
                     restored:
-                      description: Timelines that were restored since.
+                      description: Number of timelines that were restored since startedAt.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -965,7 +984,7 @@ spec:
                       maxLength: 64
                       type: string
                     timelinesPerHour:
-                      description: Average rate. Absent until a timeline is restored.
+                      description: Average number of timelines restored per hour. Absent until the first one is restored.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -983,7 +1002,7 @@ spec:
                       description: The operator's last decision to replace a volume.
                       properties:
                         acceptsLoss:
-                          description: Set when a person gives the disk up, although timelines need it.
+                          description: True if a person has given the old disk up, although timelines still need it.
                           type: boolean
                         avoidNodes:
                           description: Nodes on which the new pod must not run.
@@ -995,7 +1014,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         avoidZones:
-                          description: Zones that it is kept out of.
+                          description: Zones in which the new pod must not run.
                           items:
                             maxLength: 63
                             type: string
@@ -1003,7 +1022,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         claim:
-                          description: Name of the claim.
+                          description: Name of the PersistentVolumeClaim.
                           maxLength: 253
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                           type: string
@@ -1013,19 +1032,19 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                           type: string
                         decidedAt:
-                          description: When it was decided.
+                          description: When it was decided to replace the volume.
                           format: date-time
                           maxLength: 64
                           type: string
                         emptyClaim:
-                          description: The claim that takes its place, as JSON.
+                          description: The new, empty claim, as JSON.
                           maxLength: 16384
                           type: string
                         isOver:
-                          description: Set when no step is left.
+                          description: True once no step of the replacement is left to do.
                           type: boolean
                         isSpread:
-                          description: Set when a topology spread constraint stands for avoidNodes.
+                          description: True if a topology spread constraint keeps the new pod off avoidNodes, instead of a node affinity.
                           type: boolean
                         podUid:
                           description: UID of the pod that is deleted.
@@ -1039,15 +1058,15 @@ spec:
                           minimum: 0
                           type: integer
                         volume:
-                          description: Its volume, if it has one.
+                          description: The volume of the old claim, if the claim has one.
                           properties:
                             node:
-                              description: The node that has its data.
+                              description: The node that has the volume's data.
                               maxLength: 253
                               pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                               type: string
                             safekeeper:
-                              description: The safekeeper that had it.
+                              description: The safekeeper that used the volume.
                               format: int64
                               maximum: 9007199254740991
                               minimum: 0
@@ -1075,7 +1094,7 @@ spec:
                       items:
                         properties:
                           node:
-                            description: Its node.
+                            description: The node of the pod.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
@@ -1091,7 +1110,7 @@ spec:
                             minimum: 0
                             type: integer
                           url:
-                            description: Its HTTP API, by IP address if that is known.
+                            description: Address of the safekeeper's HTTP API, with the pod's IP address if that is known.
                             maxLength: 512
                             type: string
                         required:
@@ -1103,18 +1122,20 @@ spec:
                         - safekeeper
                       x-kubernetes-list-type: map
                     provenPodDigest:
-                      description: Of the containers of the last pod whose restore has reached a peer.
+                      description: A digest of the containers of the last pod whose restore container reached another safekeeper. Pods with
+                        the same containers are assumed to reach their peers too.
                       maxLength: 64
                       type: string
                     refusedDryRun:
-                      description: Set while dry runs of pods are refused. A real pod that is admitted later overrules that.
+                      description: Present while the API server refuses the operator's dry runs of creating a safekeeper pod. The refusal is
+                        ignored if a real pod is admitted afterwards.
                       properties:
                         message:
-                          description: The refusal.
+                          description: The API server's message.
                           maxLength: 2048
                           type: string
                         since:
-                          description: When it was first seen.
+                          description: When a dry run was first refused.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1133,7 +1154,8 @@ spec:
                             minimum: 0
                             type: integer
                           since:
-                            description: When its pod was deleted for a repair, or when restore first responded in its place.
+                            description: "When the start began: when the safekeeper's pod was deleted for a repair, or when the pod's restore
+                              container first responded."
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1148,16 +1170,16 @@ spec:
                       x-kubernetes-list-type: map
                   type: object
                 lease:
-                  description: The Lease that the operator renews while it manages this cluster. Absent when it runs without leader
-                    election.
+                  description: The Lease that the operator renews while it manages this cluster. Absent when the operator runs without
+                    leader election.
                   properties:
                     name:
-                      description: Its name.
+                      description: Name of the Lease.
                       maxLength: 253
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
                     namespace:
-                      description: Its namespace.
+                      description: Namespace of the Lease.
                       maxLength: 253
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
@@ -1166,11 +1188,11 @@ spec:
                     - name
                   type: object
                 maintenance:
-                  description: Whether maintenance may go on. Absent until the timelines were read.
+                  description: Whether a safekeeper may be stopped for maintenance. Absent until the operator has read the timelines.
                   properties:
                     allowed:
-                      description: Whether a safekeeper may be stopped now. False while timelines have no replica to spare, no safekeeper
-                        responds, or the pods allow no eviction.
+                      description: Whether one safekeeper may be stopped now. False while a timeline has no replica to spare, while no
+                        safekeeper responds, or while the state of the pods forbids an eviction.
                       type: boolean
                     budget:
                       description: The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.
@@ -1178,7 +1200,8 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
                     detached:
-                      description: Safekeepers that a compute of these timelines does not stream to, or that have not caught up.
+                      description: Safekeepers that hold maintenance back because a compute does not stream to them, or because they have not
+                        caught up.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1188,7 +1211,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     gone:
-                      description: Safekeepers that a rescue has given up, so that its restarts do not wait for them.
+                      description: Safekeepers that were declared gone for a rescue. The pod restarts of that rescue do not wait for them.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1198,7 +1221,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     heldBy:
-                      description: Names of the first of them.
+                      description: Names of the first few SafekeeperTimelines that hold maintenance back.
                       items:
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -1207,17 +1230,18 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     holding:
-                      description: Number of these timelines.
+                      description: Number of timelines that hold maintenance back because they have no replica to spare.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     message:
-                      description: Why not, if the timelines would allow it but the pods do not.
+                      description: Why no safekeeper may be stopped, if the cause lies in the pods and not in the timelines.
                       maxLength: 2048
                       type: string
                     needed:
-                      description: Safekeepers that these timelines cannot do without. Absent while any one may be stopped.
+                      description: Safekeepers that must keep running, because a timeline needs them. Absent while any one safekeeper may be
+                        stopped.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1236,17 +1260,17 @@ spec:
                   maxLength: 2048
                   type: string
                 missing:
-                  description: Timelines without an object that safekeepers had and none has any more, and that nobody is known to have
-                    deleted. Absent when there are none.
+                  description: Timelines that have disappeared from all safekeepers, although no deletion is known. Only timelines without
+                    a SafekeeperTimeline are counted here. Absent when there are none.
                   properties:
                     count:
-                      description: Number of these timelines, at least.
+                      description: Number of missing timelines. There may be more.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     names:
-                      description: The first of them, as tenant/timeline. Empty when they were lost while no operator ran.
+                      description: The first few missing timelines, as tenant/timeline. Empty if they were lost while no operator ran.
                       items:
                         maxLength: 128
                         pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1268,24 +1292,25 @@ spec:
                   description: Whether a lost disk would be healed, and what the restore container has done.
                   properties:
                     accepted:
-                      description: Findings that the spec accepts. Absent without any.
+                      description: Findings that spec.protection.acceptedFindings accepts. Absent when there are none.
                       items:
                         properties:
                           fix:
-                            description: What to do about it.
+                            description: What to do about the finding.
                             maxLength: 2048
                             type: string
                           fixParts:
-                            description: The same with its commands as values. Absent without a command.
+                            description: The text of fix, split into words and commands, for programs that print it. Absent if fix has no command.
                             items:
                               properties:
                                 pipeline:
-                                  description: The command that follows them.
+                                  description: The command that follows this piece of text, as a list of programs joined by pipes.
                                   items:
-                                    description: The command as a value, if it goes to the API server.
+                                    description: The command split into program and arguments, so that the plugin can add your --context. Present only for
+                                      calls of kubectl or the plugin.
                                     properties:
                                       args:
-                                        description: Its arguments.
+                                        description: The program's arguments.
                                         items:
                                           maxLength: 2048
                                           type: string
@@ -1293,7 +1318,7 @@ spec:
                                         type: array
                                         x-kubernetes-list-type: atomic
                                       containerArgs:
-                                        description: What follows `--`.
+                                        description: The arguments after `--`, which are the command to run in a container.
                                         items:
                                           maxLength: 2048
                                           type: string
@@ -1301,7 +1326,7 @@ spec:
                                         type: array
                                         x-kubernetes-list-type: atomic
                                       program:
-                                        description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                                        description: "The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`."
                                         enum:
                                           - Kubectl
                                           - Plugin
@@ -1316,7 +1341,7 @@ spec:
                                   type: array
                                   x-kubernetes-list-type: atomic
                                 text:
-                                  description: Words, with the spaces around them.
+                                  description: A piece of the text, including the spaces around it.
                                   maxLength: 2048
                                   type: string
                               required:
@@ -1330,7 +1355,7 @@ spec:
                             maxLength: 2048
                             type: string
                           reason:
-                            description: One CamelCase word; docs/guides/protection.md lists all of them.
+                            description: The reason of the finding as one CamelCase word; docs/guides/protection.md lists all reasons.
                             maxLength: 64
                             type: string
                         required:
@@ -1342,22 +1367,24 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     backoffs:
-                      description: "The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent without
-                        any."
+                      description: "The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent when there
+                        are none."
                       items:
                         properties:
                           cause:
-                            description: Of the last one.
+                            description: Why the safekeeper was last restarted.
                             maxLength: 64
                             type: string
                           restarts:
-                            description: Restarts in a row for these. Each quadruples the pause before the next.
+                            description: How many times in a row the safekeeper was restarted for these timelines. Each restart makes the wait
+                              before the next one four times as long.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
                           result:
-                            description: "Failed: the replicas are still bad. Unchanged: a restart does not help. Absent until that shows."
+                            description: "Result of the last restart. Succeeded: the replicas are healthy again. Failed: the replicas are still bad.
+                              Unchanged: a restart does not help. Absent until the result is known."
                             enum:
                               - Succeeded
                               - Failed
@@ -1370,7 +1397,7 @@ spec:
                             minimum: 0
                             type: integer
                           timelines:
-                            description: The first ones that it was restarted for.
+                            description: The timelines for which the safekeeper was restarted. A long list is cut off.
                             items:
                               maxLength: 128
                               pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1379,7 +1406,8 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           until:
-                            description: Before this time it is restarted only for other replicas. Absent when the repair is not repeated.
+                            description: Until this time, the operator does not restart the safekeeper again for these timelines. Absent if the
+                              repair will not be repeated.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1398,20 +1426,21 @@ spec:
                       items:
                         properties:
                           fix:
-                            description: What to do about it.
+                            description: What to do about the finding.
                             maxLength: 2048
                             type: string
                           fixParts:
-                            description: The same with its commands as values. Absent without a command.
+                            description: The text of fix, split into words and commands, for programs that print it. Absent if fix has no command.
                             items:
                               properties:
                                 pipeline:
-                                  description: The command that follows them.
+                                  description: The command that follows this piece of text, as a list of programs joined by pipes.
                                   items:
-                                    description: The command as a value, if it goes to the API server.
+                                    description: The command split into program and arguments, so that the plugin can add your --context. Present only for
+                                      calls of kubectl or the plugin.
                                     properties:
                                       args:
-                                        description: Its arguments.
+                                        description: The program's arguments.
                                         items:
                                           maxLength: 2048
                                           type: string
@@ -1419,7 +1448,7 @@ spec:
                                         type: array
                                         x-kubernetes-list-type: atomic
                                       containerArgs:
-                                        description: What follows `--`.
+                                        description: The arguments after `--`, which are the command to run in a container.
                                         items:
                                           maxLength: 2048
                                           type: string
@@ -1427,7 +1456,7 @@ spec:
                                         type: array
                                         x-kubernetes-list-type: atomic
                                       program:
-                                        description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                                        description: "The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`."
                                         enum:
                                           - Kubectl
                                           - Plugin
@@ -1442,7 +1471,7 @@ spec:
                                   type: array
                                   x-kubernetes-list-type: atomic
                                 text:
-                                  description: Words, with the spaces around them.
+                                  description: A piece of the text, including the spaces around it.
                                   maxLength: 2048
                                   type: string
                               required:
@@ -1456,7 +1485,7 @@ spec:
                             maxLength: 2048
                             type: string
                           reason:
-                            description: One CamelCase word; docs/guides/protection.md lists all of them.
+                            description: The reason of the finding as one CamelCase word; docs/guides/protection.md lists all reasons.
                             maxLength: 64
                             type: string
                         required:
@@ -1468,7 +1497,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     history:
-                      description: The last evictions, restarts and refills, newest first. Absent before the first.
+                      description: The last evictions and restarts of pods, and refills of their disks, newest first. Absent until one has
+                        happened.
                       items:
                         properties:
                           action:
@@ -1479,13 +1509,13 @@ spec:
                               - Refilled
                             type: string
                           at:
-                            description: When it happened.
+                            description: When the pod was evicted or deleted, or its disk was refilled.
                             format: date-time
                             maxLength: 64
                             type: string
                           cause:
-                            description: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, a bad replica's reason, Start, or
-                              External if others removed the pod.
+                            description: "Why it happened: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, Start, or the reason
+                              of a bad replica. External means that somebody other than the operator removed the pod."
                             maxLength: 64
                             type: string
                           pod:
@@ -1494,19 +1524,19 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           podUid:
-                            description: Its UID.
+                            description: UID of the pod.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           result:
-                            description: Absent until the new pod has shown the result.
+                            description: Whether the restart has helped. Absent until the new pod shows the result.
                             enum:
                               - Succeeded
                               - Failed
                               - Unchanged
                             type: string
                           safekeeper:
-                            description: Its safekeeper, if that is known.
+                            description: Id of the pod's safekeeper, if known.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -1521,33 +1551,35 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     identities:
-                      description: Which safekeeper belongs to which pod and disk, learned while they ran.
+                      description: Which safekeeper belongs to which pod and disk. The operator learns this while the safekeepers run, because
+                        an empty disk does not show it.
                       items:
                         properties:
                           acceptedLosses:
-                            description: Replicas that its next pod replaces by force-donor or a rescue. Absent when there are none.
+                            description: Replicas that the restore container replaces at the pod's next start although WAL may be lost, because of
+                              force-donor or a rescue. Absent when there are none.
                             items:
                               properties:
                                 proposal:
-                                  description: Id of the proposal that was forced, or the decision of a rescue.
+                                  description: "What accepted the loss: the id of the proposal given to force-donor, or the decision of a rescue."
                                   maxLength: 64
                                   type: string
                                 seed:
-                                  description: A replica without WAL, with which a rescue lets the timeline go on.
+                                  description: "A seed: a new replica without WAL, which a rescue creates so that the timeline can go on."
                                   properties:
                                     foreignTerm:
-                                      description: Term of a compute that has started on outdated replicas, and written another history.
+                                      description: Term of a compute that was started on outdated replicas, and has therefore written another history of WAL.
                                       maxLength: 20
                                       pattern: ^[0-9]+$
                                       type: string
                                     generation:
-                                      description: Generation of its membership configuration; 0 without one.
+                                      description: Generation of the new replica's membership configuration; 0 if it has none.
                                       format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     gone:
-                                      description: Members that a person has given up.
+                                      description: Members that a person has declared gone for good.
                                       items:
                                         format: int64
                                         maximum: 9007199254740991
@@ -1557,25 +1589,25 @@ spec:
                                       type: array
                                       x-kubernetes-list-type: atomic
                                     isProbe:
-                                      description: Set if the restore container looks for later WAL in remote storage first.
+                                      description: True if the restore container first looks for later WAL in remote storage.
                                       type: boolean
                                     lastCommitUs:
-                                      description: Time of the pageserver's last commit, in microseconds since 1970. Remote WAL is used only if it has that
-                                        commit.
+                                      description: Time of the pageserver's last commit, in microseconds since 1970. WAL in remote storage is used only if it
+                                        contains that commit.
                                       maxLength: 20
                                       pattern: ^[0-9]+$
                                       type: string
                                     lsn:
-                                      description: Where it begins.
+                                      description: The LSN at which the new replica begins.
                                       maxLength: 17
                                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                                       type: string
                                     members:
-                                      description: The members in that configuration.
+                                      description: The members in the new replica's membership configuration.
                                       items:
                                         properties:
                                           host:
-                                            description: Where computes reach it.
+                                            description: The host at which computes reach the member.
                                             maxLength: 512
                                             type: string
                                           id:
@@ -1585,7 +1617,7 @@ spec:
                                             minimum: 0
                                             type: integer
                                           pgPort:
-                                            description: Its port for computes.
+                                            description: The port at which computes reach the member.
                                             format: int32
                                             maximum: 65535
                                             minimum: 0
@@ -1605,12 +1637,12 @@ spec:
                                       minimum: 1
                                       type: integer
                                     relayUntilLsn:
-                                      description: Set if it serves the WAL up to here from remote storage.
+                                      description: If present, the new replica passes the WAL up to this LSN from remote storage to the pageserver.
                                       maxLength: 17
                                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                                       type: string
                                     term:
-                                      description: Term of the compute that has written last.
+                                      description: Term of the last compute that wrote to the timeline.
                                       maxLength: 20
                                       pattern: ^[0-9]+$
                                       type: string
@@ -1623,7 +1655,7 @@ spec:
                                     - gone
                                   type: object
                                 timeline:
-                                  description: As tenant/timeline.
+                                  description: The timeline, as tenant/timeline.
                                   maxLength: 128
                                   pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
                                   type: string
@@ -1635,7 +1667,8 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           badReplicas:
-                            description: The first timelines that its next pod repairs. Absent when there are none.
+                            description: Timelines whose bad replicas the restore container replaces when the pod next starts. A long list is cut
+                              off. Absent when there are none.
                             items:
                               maxLength: 128
                               pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1644,19 +1677,19 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           claim:
-                            description: The PersistentVolumeClaim with its data.
+                            description: The PersistentVolumeClaim with the safekeeper's data.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           dataDirectory:
-                            description: Its data directory, as it reports it.
+                            description: The data directory, as the safekeeper reports it.
                             maxLength: 1024
                             type: string
                           hadTimelines:
-                            description: Whether it ever listed a timeline. Absent before its first list.
+                            description: Whether the safekeeper has ever listed a timeline. Absent until it has first responded with a list.
                             type: boolean
                           host:
-                            description: A DNS name that also leads to its next pod, if one is known.
+                            description: A DNS name of the safekeeper that stays valid when its pod is replaced, if one is known.
                             maxLength: 253
                             type: string
                           id:
@@ -1666,11 +1699,11 @@ spec:
                             minimum: 0
                             type: integer
                           slot:
-                            description: "What outlives its pod: pod/NAME or deployment/NAME."
+                            description: "The name that stays the same when the safekeeper's pod is replaced: pod/NAME or deployment/NAME."
                             maxLength: 1024
                             type: string
                           user:
-                            description: The user id of its process, if the kubelet reports it.
+                            description: The user id of the safekeeper's process, if the kubelet reports it.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -1687,8 +1720,9 @@ spec:
                       description: How new pods get the restore container. Absent without injectRestore.
                       properties:
                         by:
-                          description: "What gives new pods the container: their template, the admission policy, or only the webhook, which needs
-                            a running operator."
+                          description: "What adds the restore container to new pods. Template: the pod template has it. Policy: a
+                            MutatingAdmissionPolicy adds it. Webhook: only the webhook adds it, which requires a running
+                            operator."
                           enum:
                             - Template
                             - Policy
@@ -1704,14 +1738,15 @@ spec:
                         - webhook
                       type: object
                     nextRestart:
-                      description: The pod that the operator waits to replace. Absent without one.
+                      description: The pod that the operator will restart next, once nothing holds the restart back. Absent when there is
+                        none.
                       properties:
                         cause:
-                          description: As in history.
+                          description: Why the pod is to be restarted. The values are those of history[].cause.
                           maxLength: 64
                           type: string
                         heldBy:
-                          description: Why it has to wait.
+                          description: Why the restart has to wait.
                           maxLength: 2048
                           type: string
                         pod:
@@ -1725,37 +1760,40 @@ spec:
                         - heldBy
                       type: object
                     observedEmpty:
-                      description: Whether the operator saw the cluster before it had its first timeline.
+                      description: Whether the operator has seen the cluster while it was new and had no timeline yet.
                       type: boolean
                     outages:
-                      description: Safekeepers that do not serve, and whose node is down, cordoned or unknown. Absent without any.
+                      description: Safekeepers that are not serving, and whose node is down, cordoned or in an unknown state. Absent when
+                        there are none.
                       items:
                         properties:
                           backSince:
-                            description: Since when the node is ready again, although the safekeeper has not started. The state is the earlier one.
+                            description: When the node became ready again, if the safekeeper has still not started. The field state then keeps its
+                              earlier value.
                             format: date-time
                             maxLength: 64
                             type: string
                           heldBy:
-                            description: Why the operator does not replace it, other than that time.
+                            description: What keeps the operator from replacing the volume, apart from the wait until newDiskAt.
                             maxLength: 2048
                             type: string
                           isPlaceUnchecked:
-                            description: Set when the operator may not list nodes and volumes, so that only the command can tell whether a new disk
-                              has a place.
+                            description: True if the operator may not list nodes and volumes. Whether a node is free for a new volume then shows
+                              only when you run the command that the status advises.
                             type: boolean
                           newDiskAt:
-                            description: When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.
+                            description: When the operator will begin to replace the safekeeper's volume, or when it began. Absent without
+                              replaceVolumesAfter.
                             format: date-time
                             maxLength: 64
                             type: string
                           node:
-                            description: The node on which it last ran, if that is known.
+                            description: The node on which the safekeeper last ran, if known.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           remedy:
-                            description: What ends the outage. The cluster's message has the command.
+                            description: The step that would end the outage. The cluster's status.message has the command for it.
                             enum:
                               - Wait
                               - NewDisk
@@ -1766,22 +1804,23 @@ spec:
                               - BringBack
                             type: string
                           safekeeper:
-                            description: The safekeeper that does not serve.
+                            description: The safekeeper that is not serving.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
                           signOfLife:
-                            description: Set while something shows that the safekeeper still runs there.
+                            description: What shows that the safekeeper is still running on that node. Absent while nothing does.
                             maxLength: 2048
                             type: string
                           silentSince:
-                            description: Since when neither its last address nor its peers have shown a sign of life.
+                            description: Since when the safekeeper has shown no sign of life, either at its last address or to the other
+                              safekeepers.
                             format: date-time
                             maxLength: 64
                             type: string
                           since:
-                            description: Since when the node is in that state, or when the operator noticed it.
+                            description: When the node entered that state, or else when the operator noticed the state.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1805,17 +1844,18 @@ spec:
                         - safekeeper
                       x-kubernetes-list-type: map
                     quarantines:
-                      description: Replicas that were set aside and still take space, as of the start of each pod. Absent without any.
+                      description: For each pod, the replaced replicas that still take disk space in quarantine/, counted when the pod
+                        started. Absent when there are none.
                       items:
                         properties:
                           bytes:
-                            description: Size of their files.
+                            description: Total size of those replicas in bytes.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
                           entries:
-                            description: Replicas in quarantine/ of its data directory.
+                            description: Number of replicas in the folder quarantine/ of the safekeeper's data directory.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -1834,20 +1874,20 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     repair:
-                      description: The last restart of a pod for a repair. Absent before the first.
+                      description: The last restart of a pod to replace bad replicas (a repair). Absent until there has been one.
                       properties:
                         cause:
-                          description: Crashing, or the reason of the first timeline.
+                          description: "Why the pod is restarted: Crashing, or the reason of the first timeline with a bad replica."
                           maxLength: 64
                           type: string
                         decidedAt:
-                          description: When the operator decided on it.
+                          description: When the operator decided on the restart.
                           format: date-time
                           maxLength: 64
                           type: string
                         isCrashing:
-                          description: Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad
-                            replicas.
+                          description: True during a repair of a safekeeper that keeps crashing. The restore container then has to find the bad
+                            replicas by itself.
                           type: boolean
                         podUid:
                           description: UID of the pod that is restarted.
@@ -1855,7 +1895,7 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                           type: string
                         restarts:
-                          description: Restarts of this safekeeper in a row for the same replicas, this one included.
+                          description: How many times in a row this safekeeper was restarted for the same replicas, including this restart.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -1867,7 +1907,8 @@ spec:
                           minimum: 0
                           type: integer
                         timelines:
-                          description: What its restore container replaces, as tenant/timeline. Empty once the repair has ended.
+                          description: The timelines whose replicas the new pod's restore container replaces, as tenant/timeline. Empty once the
+                            repair has ended.
                           items:
                             maxLength: 128
                             pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1887,13 +1928,13 @@ spec:
                       items:
                         properties:
                           bytes:
-                            description: Bytes that it copied.
+                            description: Bytes that the restore container copied.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
                           finishedAt:
-                            description: When the container ended.
+                            description: When the restore container ended.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1903,7 +1944,7 @@ spec:
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           timelines:
-                            description: Timelines that it restored.
+                            description: Number of timelines that the restore container restored.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -1918,16 +1959,17 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     retainedVolumes:
-                      description: Volumes that the operator has replaced, newest first, until you delete them. Absent without any.
+                      description: Old volumes that the operator has replaced, newest first. Each is listed until you delete it. Absent when
+                        there are none.
                       items:
                         properties:
                           node:
-                            description: The node that has its data.
+                            description: The node that has the volume's data.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                             type: string
                           safekeeper:
-                            description: The safekeeper that had it.
+                            description: The safekeeper that used the volume.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -1945,29 +1987,32 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     timelines:
-                      description: What the restore container is told of the timelines. Absent while no pod reads a roster.
+                      description: What the operator tells the restore container about the timelines, in the pod annotation
+                        safekeeper.dev/roster. Absent while no pod reads that annotation.
                       properties:
                         areAllNamed:
-                          description: Set if groups has all of them.
+                          description: True if groups lists every timeline of the cluster.
                           type: boolean
                         areAllStored:
-                          description: Set if the ledger has all of them.
+                          description: True if the ledger (the operator's ConfigMaps) lists every timeline of the cluster.
                           type: boolean
                         exist:
-                          description: Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.
+                          description: Whether the cluster has any timelines. If it has, and all disks are empty, a safekeeper starts only if
+                            restore can seal the timelines, so that no compute creates them again empty.
                           type: boolean
                         groups:
-                          description: All of them, or of more than 500 the first that lack a replica or were deleted.
+                          description: The timelines, grouped by their members and state. Of more than 500 timelines, only some of those that lack
+                            a replica or were deleted are listed.
                           items:
                             properties:
                               hasGeneration:
-                                description: Set if they have a membership configuration.
+                                description: True if these timelines have a membership configuration.
                                 type: boolean
                               isDeleted:
-                                description: Set if their deletion was seen.
+                                description: True if the operator has seen that these timelines were deleted.
                                 type: boolean
                               members:
-                                description: Absent while they are not known.
+                                description: The members of these timelines. Absent while the members are not known.
                                 items:
                                   format: int64
                                   maximum: 9007199254740991
@@ -1977,7 +2022,7 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: set
                               names:
-                                description: As tenant/timeline.
+                                description: The timelines of this group, each as tenant/timeline.
                                 items:
                                   maxLength: 128
                                   pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1986,7 +2031,7 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: atomic
                               needsSeeds:
-                                description: Set if a rescue with seeds is planned or under way.
+                                description: True if a rescue that creates seeds (new replicas without WAL) is planned or under way.
                                 type: boolean
                               newcomers:
                                 description: "Written by earlier releases only: members that were never seen to have these timelines."
@@ -1999,8 +2044,8 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: set
                               positions:
-                                description: For each name its baseline and what each member had committed, packed. Renewed while a safekeeper is away,
-                                  and hourly.
+                                description: "For each entry of names, in a compact encoding: the timeline's baseline (its stored history), and each
+                                  member's commit position. Updated every hour, and while a safekeeper is down."
                                 items:
                                   maxLength: 2048
                                   type: string
@@ -2028,28 +2073,30 @@ spec:
                         - groups
                       type: object
                     withheld:
-                      description: Set while new pods get no restore container, because it would keep them from starting.
+                      description: Present while the operator leaves the restore container out of new pods, because the container would keep
+                        them from starting.
                       properties:
                         generation:
-                          description: Of the spec at that time. Another spec or image is tried again.
+                          description: The cluster's metadata.generation when the container failed. The operator tries the container again when
+                            the spec or the image changes.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         image:
-                          description: Set if a pod has failed to start with it.
+                          description: The image of the restore container, if a pod has failed to start with that image.
                           maxLength: 1024
                           type: string
                         message:
-                          description: How the container has failed in a pod.
+                          description: How the restore container has failed in a pod.
                           maxLength: 2048
                           type: string
                         reason:
-                          description: The finding that says why.
+                          description: The reason of the finding that explains why the container is left out.
                           maxLength: 64
                           type: string
                         safekeepers:
-                          description: Set if it is withheld only from these, because it works for others.
+                          description: The safekeepers whose pods get no restore container, if the container works in the other pods.
                           items:
                             format: int64
                             maximum: 9007199254740991
@@ -2068,17 +2115,19 @@ spec:
                     - restores
                   type: object
                 records:
-                  description: What a restarted operator has to know of timelines without an object.
+                  description: What the operator stores about timelines that have no SafekeeperTimeline, so that it still knows them after
+                    a restart.
                   properties:
                     groups:
-                      description: Timelines of which the same is known. Every set of members without a configuration has a group.
+                      description: Groups of timelines that have the same members and the same state. Among timelines without a membership
+                        configuration, every set of members has a group.
                       items:
                         properties:
                           computeHasList:
-                            description: Whether computes know the successors.
+                            description: Whether the computes have the new list of safekeepers, in which the replaced members no longer appear.
                             type: boolean
                           damaged:
-                            description: Members that lack WAL files.
+                            description: "Members whose replicas are damaged: WAL files are missing or have wrong bytes."
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2088,7 +2137,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           deletedOn:
-                            description: Members that have responded "deleted".
+                            description: Members that have responded that these timelines were deleted.
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2098,10 +2147,10 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           hasMoved:
-                            description: Whether their successors have had the timelines.
+                            description: Whether the safekeepers that take the place of the replaced members have received these timelines.
                             type: boolean
                           holders:
-                            description: Safekeepers that have had them since then.
+                            description: Safekeepers that have had these timelines at any time since every member last had them.
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2111,7 +2160,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           hollow:
-                            description: Members that lack their history.
+                            description: "Members whose replicas are hollow: they lack WAL that they once had."
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2121,22 +2170,23 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           isConfigured:
-                            description: Whether they have a membership configuration.
+                            description: Whether these timelines have a membership configuration.
                             type: boolean
                           isDeletedAtController:
-                            description: Whether the storage controller has reported their deletion.
+                            description: Whether the storage controller has reported that these timelines were deleted.
                             type: boolean
                           lost:
-                            description: Lost replicas, which the storm brake counts.
+                            description: Safekeepers that have lost their replicas of these timelines. The storm brake (recovery.maxLost) counts
+                              these losses.
                             items:
                               properties:
                                 lostSince:
-                                  description: Start of the loss.
+                                  description: When the loss of these replicas was first seen.
                                   format: date-time
                                   maxLength: 64
                                   type: string
                                 processStartedAt:
-                                  description: Start time of the process that has reported it since then.
+                                  description: Start time of the safekeeper process that has been reporting the loss since lostSince.
                                   format: date-time
                                   maxLength: 64
                                   type: string
@@ -2153,7 +2203,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           members:
-                            description: Their members.
+                            description: "The members of these timelines: the safekeepers that should keep a replica of each."
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2163,7 +2213,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           membersWhenWhole:
-                            description: The members when all of them last had the timelines.
+                            description: The list of members as it was the last time that every member had these timelines.
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2173,7 +2223,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           needsSeeds:
-                            description: Whether a rescue with seeds is planned or under way.
+                            description: Whether a rescue that creates seeds (new replicas without WAL) is planned or under way.
                             type: boolean
                           replaced:
                             description: Members that were replaced, or are being replaced.
@@ -2186,7 +2236,8 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           timelines:
-                            description: For each timeline the first 8 characters of the SHA-256 of tenant/timeline, in base64url.
+                            description: The timelines of this group, as one string. Each timeline is written as the first 8 characters of the
+                              SHA-256 of tenant/timeline, in base64url.
                             maxLength: 160000
                             type: string
                         required:
@@ -2196,12 +2247,13 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     keepsLedger:
-                      description: Whether the operator keeps the ledger up to date. When false or absent, the ledger may name timelines that
-                        were deleted.
+                      description: Whether the operator keeps the ledger (its ConfigMaps that list all timelines) up to date. When false or
+                        absent, the ledger may name timelines that were deleted.
                       type: boolean
                     positions:
-                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its
-                        baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."
+                      description: WAL positions of a sample of the timelines, in hexadecimal. Each entry has tenant/timeline, then the
+                        baseline (the stored history, beginning with START:COMMITTED:GENERATION), then
+                        ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION for each replica.
                       items:
                         maxLength: 16384
                         type: string
@@ -2218,19 +2270,19 @@ spec:
                   items:
                     properties:
                       by:
-                        description: Its successor.
+                        description: The safekeeper that takes over its timelines.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       copied:
-                        description: Timelines that have moved off it, and have all their replicas again.
+                        description: Number of timelines that have moved off the old safekeeper, and have all their replicas again.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       problem:
-                        description: Why the storage controller has not changed the members of one of these timelines yet.
+                        description: Why the storage controller has not moved one of the timelines yet.
                         maxLength: 2048
                         type: string
                       safekeeper:
@@ -2240,13 +2292,14 @@ spec:
                         minimum: 0
                         type: integer
                       timelines:
-                        description: Timelines that it had when that began, or has got since.
+                        description: "Number of timelines to move: those that the old safekeeper had when the move began, and those that it has
+                          got since."
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       waiting:
-                        description: Timelines whose compute has not been seen with the new list of safekeepers.
+                        description: Number of timelines whose compute has not yet been seen using the new list of safekeepers.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -2268,16 +2321,17 @@ spec:
                   items:
                     properties:
                       disk:
-                        description: Its disk, read once a minute. Updated when a hundredth of it has changed. Absent while it does not say.
+                        description: The safekeeper's disk space. The operator reads it once a minute, and updates this field when it has
+                          changed by 1% of the disk. Absent while the safekeeper does not report it.
                         properties:
                           capacityBytes:
-                            description: Size of the file system.
+                            description: Size of the file system in bytes.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
                           freeBytes:
-                            description: Free space.
+                            description: Free space in bytes.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
@@ -2293,58 +2347,60 @@ spec:
                         minimum: 0
                         type: integer
                       lastSeen:
-                        description: When it last responded. Updated only when another field of this entry changes.
+                        description: When the safekeeper last responded. Updated only when another field of this entry changes.
                         format: date-time
                         maxLength: 64
                         type: string
                       lost:
-                        description: Timelines that it has lost.
+                        description: Number of timelines whose replica the safekeeper has lost.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       node:
-                        description: The node of that pod. It stays until a new pod has one.
+                        description: The node of the safekeeper's pod. The last node is kept until a new pod is scheduled.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       pod:
-                        description: Name of its pod, if that is known. It stays while the pod is gone.
+                        description: Name of the safekeeper's pod, if known. The name is kept while the pod does not exist.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       podRestarts:
-                        description: Restarts of that pod's containers before the last scan. Absent without any.
+                        description: How often the pod's containers had restarted before the last scan. Absent if they had not.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       podUid:
-                        description: UID of its pod, if it was found by that.
+                        description: UID of the safekeeper's pod, if the safekeeper was found by spec.discovery.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       reachable:
-                        description: Whether it responded to the last scan, and its pod has not begun to end since.
+                        description: Whether the safekeeper responded to the last scan (the request for its list of timelines), and its pod has
+                          not begun to terminate since.
                         type: boolean
                       restarting:
-                        description: Set for at most two minutes while it is away because the operator or a drain has taken its pod.
+                        description: True while the safekeeper is down because the operator or a node drain has removed its pod, for two minutes
+                          at most.
                         type: boolean
                       timelines:
-                        description: Timelines that it listed when it last responded.
+                        description: Number of timelines that the safekeeper listed in its last response.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       url:
-                        description: Where the operator reaches it.
+                        description: The address at which the operator reaches the safekeeper.
                         maxLength: 512
                         type: string
                       verified:
-                        description: Set while it has all its replicas, and each compute streams to it.
+                        description: True while the safekeeper has all its replicas, and every compute streams WAL to it.
                         type: boolean
                       waiting:
-                        description: Set while it does not respond because restore runs first.
+                        description: True while the safekeeper has not started because the init container restore is still running in its pod.
                         type: boolean
                     required:
                       - id
@@ -2357,8 +2413,8 @@ spec:
                     - id
                   x-kubernetes-list-type: map
                 state:
-                  description: The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while
-                    paused.
+                  description: The current state as one CamelCase word, which is the reason of the most important condition. During a
+                    pause, ",Paused" is appended.
                   maxLength: 128
                   type: string
                 timelines:
@@ -2377,7 +2433,7 @@ spec:
                       minimum: 0
                       type: integer
                     recovering:
-                      description: Timelines with a restore under way or about to start.
+                      description: Timelines of which a replica is being restored, or is about to be.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -2389,7 +2445,7 @@ spec:
                       minimum: 0
                       type: integer
                     total:
-                      description: Timelines known.
+                      description: All timelines that the operator knows of.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

@@ -17,7 +17,7 @@ spec:
   scope: Namespaced
   versions:
     - additionalPrinterColumns:
-        - description: Replicas present / members.
+        - description: How many of the members have their replica.
           jsonPath: .status.redundancy
           name: Redundancy
           type: string
@@ -25,7 +25,7 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Ready")].status
           name: Ready
           type: string
-        - description: What is going on, or why nothing does.
+        - description: The current state, as one word.
           jsonPath: .status.state
           name: Status
           type: string
@@ -55,10 +55,11 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
-          description: "The redundancy of one timeline. Deleting it does not delete the timeline. Annotations:
-            safekeeper.dev/approve: <proposal id> runs a proposal; safekeeper.dev/force-donor: <proposal id> runs one
-            that may lose WAL; safekeeper.dev/reconcile-at: <any new value> probes now; safekeeper.dev/paused-until:
-            <RFC 3339 time> pauses."
+          description: "The state of one timeline's replicas. Deleting this object does not delete the timeline. These annotations
+            control the operator. safekeeper.dev/approve: <proposal id> starts a proposed recovery.
+            safekeeper.dev/force-donor: <proposal id> starts one that may lose WAL. safekeeper.dev/reconcile-at: <any
+            new value> has the replicas read again at once. safekeeper.dev/paused-until: <RFC 3339 time> pauses
+            recoveries until that time."
           properties:
             apiVersion:
               description: Version of the API.
@@ -69,7 +70,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: The timeline of this object, and settings in which it differs from the cluster.
+              description: Which timeline this object describes, and the settings in which that timeline differs from its cluster.
               properties:
                 clusterRef:
                   description: The cluster whose safekeepers keep this timeline. Immutable.
@@ -88,9 +89,9 @@ spec:
                     - name
                   type: object
                 members:
-                  description: "Ids of the safekeepers that keep this timeline. Where the replicas report a configuration, that one is
-                    binding and this must agree. When absent and none is reported: the members when all of them last had
-                    the timeline, otherwise all of the cluster if it has at most three."
+                  description: Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this
+                    list must agree with it. When absent, the operator uses that configuration. Without one, it uses the
+                    members that it last saw with the timeline, or else all safekeepers of a cluster of at most three.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -102,11 +103,12 @@ spec:
                   x-kubernetes-list-type: set
                 paused:
                   default: false
-                  description: Whether the operator only observes this timeline. The annotation safekeeper.dev/paused-until, an RFC 3339
-                    time, does the same and expires by itself.
+                  description: If true, the operator only observes this timeline, and restores nothing. For a pause that ends by itself,
+                    set the annotation safekeeper.dev/paused-until to an RFC 3339 time instead.
                   type: boolean
                 recovery:
-                  description: Settings for this timeline that differ from the cluster's recovery. When absent, none do.
+                  description: Recovery settings that override the cluster's spec.recovery for this timeline. When absent, the cluster's
+                    settings apply.
                   properties:
                     fencing:
                       description: "When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause
@@ -119,9 +121,9 @@ spec:
                         - Never
                       type: string
                     gracePeriod:
-                      description: How long a replica must be lost without interruption before it is restored, in case its safekeeper returns
-                        with the disk. The clocks of two operators must differ by less than this. When absent, the
-                        cluster's value applies.
+                      description: How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back
+                        with its disk. The clocks of the nodes that run the operator must differ by less than this. When
+                        absent, the cluster's value applies.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -167,8 +169,9 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
-                      description: How long to wait for unreachable members. After that they are left out if the others are enough; otherwise
-                        recovery stays blocked and the status says so. When absent, the cluster's value applies.
+                      description: How long a recovery waits for unreachable members. After that it goes on without them if enough other
+                        members respond. Otherwise the recovery stays blocked, and the status says so. When absent, the
+                        cluster's value applies.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -181,8 +184,9 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
                       description: "Which other members must respond before a replica is restored. All: every member that has not lost the
-                        timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
-                        acknowledged commit, which is 2 of 3. When absent, the cluster's value applies."
+                        timeline, but after unknownTimeout only as many as with Quorum. Quorum: so many members that one
+                        of them has every acknowledged commit, which is 2 of 3. When absent, the cluster's value
+                        applies."
                       enum:
                         - All
                         - Quorum
@@ -219,17 +223,18 @@ spec:
               description: What the operator observed and did. Only the operator writes it.
               properties:
                 advice:
-                  description: The advice of the message. Absent without any.
+                  description: The step that status.message recommends, for scripts. Absent when there is nothing to do.
                   properties:
                     command:
-                      description: The command for that, if there is one.
+                      description: The command that carries out this step, if there is one.
                       maxLength: 2048
                       type: string
                     invocation:
-                      description: The command as a value, if it goes to the API server.
+                      description: The command split into program and arguments, so that the plugin can add your --context. Present only for
+                        calls of kubectl or the plugin.
                       properties:
                         args:
-                          description: Its arguments.
+                          description: The program's arguments.
                           items:
                             maxLength: 2048
                             type: string
@@ -237,7 +242,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         containerArgs:
-                          description: What follows `--`.
+                          description: The arguments after `--`, which are the command to run in a container.
                           items:
                             maxLength: 2048
                             type: string
@@ -245,7 +250,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         program:
-                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                          description: "The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`."
                           enum:
                             - Kubectl
                             - Plugin
@@ -264,17 +269,19 @@ spec:
                     - text
                   type: object
                 alternative:
-                  description: A way out that costs something, if the step of the message is impossible or does not help.
+                  description: A step that gives something up. It is meant for when the step in status.message is impossible or does not
+                    help.
                   properties:
                     command:
-                      description: The command for that, if there is one.
+                      description: The command that carries out this step, if there is one.
                       maxLength: 2048
                       type: string
                     invocation:
-                      description: The command as a value, if it goes to the API server.
+                      description: The command split into program and arguments, so that the plugin can add your --context. Present only for
+                        calls of kubectl or the plugin.
                       properties:
                         args:
-                          description: Its arguments.
+                          description: The program's arguments.
                           items:
                             maxLength: 2048
                             type: string
@@ -282,7 +289,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         containerArgs:
-                          description: What follows `--`.
+                          description: The arguments after `--`, which are the command to run in a container.
                           items:
                             maxLength: 2048
                             type: string
@@ -290,7 +297,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         program:
-                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                          description: "The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`."
                           enum:
                             - Kubectl
                             - Plugin
@@ -302,11 +309,11 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     onlyIf:
-                      description: When it is right. It completes "only if".
+                      description: The condition under which this step is right, worded to follow "only if".
                       maxLength: 2048
                       type: string
                     price:
-                      description: What it gives up.
+                      description: What you lose by taking this step.
                       maxLength: 2048
                       type: string
                     text:
@@ -320,26 +327,28 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 baseline:
-                  description: "The stored history of the timeline: how far its WAL was committed, and in which terms. It outlives the
-                    replicas. A replica that contradicts it is hollow. Growing WAL alone updates it once an hour at
-                    most."
+                  description: "The stored history of the timeline: how far its WAL was committed, and in which terms. It is kept even if
+                    all replicas are lost. A replica that contradicts it counts as hollow. If only the WAL has grown,
+                    this field is updated once an hour at most."
                   properties:
                     commitLsn:
-                      description: End of the WAL that every member knew to be committed; 0/0 until all were seen together.
+                      description: End of the WAL that every member knew to be committed; 0/0 until all members were seen with the timeline at
+                        the same time.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     conflict:
-                      description: Set while nobody has chosen between two committed histories that follow highestCommitLsn.
+                      description: Two different histories that were both committed after highestCommitLsn. Present until one of them is
+                        chosen.
                       items:
                         properties:
                           lsn:
-                            description: The end of its commits, when it was found.
+                            description: The end of this history's commits when the conflict was found.
                             maxLength: 17
                             pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                             type: string
                           term:
-                            description: Its first term.
+                            description: The first term of this history after highestCommitLsn.
                             maxLength: 20
                             pattern: ^[0-9]+$
                             type: string
@@ -351,29 +360,30 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     decidedLsn:
-                      description: Where a rescue or force-donor has last chosen the history.
+                      description: The LSN at which a rescue or force-donor last chose the history to keep.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     fingerprint:
-                      description: Identifies the last bytes of committed WAL. In a conflict with one term, those of the second history.
+                      description: A digest of the last bytes of committed WAL, which tells apart two histories with the same terms. While two
+                        such histories are in conflict, it is the digest of the second one.
                       properties:
                         digest:
-                          description: The first 12 hex digits of their SHA-256.
+                          description: The first 12 hex digits of the SHA-256 of that WAL.
                           maxLength: 12
                           type: string
                         fromLsn:
-                          description: Where those bytes begin.
+                          description: The LSN at which the hashed WAL begins.
                           maxLength: 17
                           pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                           type: string
                         lsn:
-                          description: Where they end.
+                          description: The LSN at which the hashed WAL ends.
                           maxLength: 17
                           pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                           type: string
                         readAt:
-                          description: When the operator first read them as committed.
+                          description: When the operator first saw that this WAL was committed.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -383,7 +393,7 @@ spec:
                         - digest
                       type: object
                     generation:
-                      description: Generation of their membership configuration, if they had one.
+                      description: Generation of the members' membership configuration, if they had one.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
@@ -393,47 +403,50 @@ spec:
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     highestCommitTerm:
-                      description: It was committed in this term at the latest.
+                      description: The WAL up to highestCommitLsn was committed in this term or an earlier one.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
                     owedLsn:
-                      description: A commit that only the pageserver has shown, while members did not respond.
+                      description: An LSN after highestCommitLsn that the pageserver reported while members were unreachable. Removed once a
+                        replica reaches it.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     readAt:
-                      description: When that position was read as the furthest one.
+                      description: When the operator last read highestCommitLsn as the furthest commit.
                       format: date-time
                       maxLength: 64
                       type: string
                     replacedBytes:
-                      description: "Set while nobody has accepted that Neon went on in this history by itself: the known commits that it
-                        replaced."
+                      description: Bytes of known commits that were lost when Neon went on with another history by itself. Present until a
+                        person accepts that loss.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     replacedEndLsn:
-                      description: End of a replaced history whose segments remote storage may still have.
+                      description: The last known commit of a history that was replaced. Present while remote storage may still have WAL
+                        segments of that history.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     replacedSpan:
-                      description: Set with replacedBytes or conflict, so that a plan can say when the lost commits were made.
+                      description: The range of WAL that replacedBytes or conflict refers to. A rescue's plan uses it to say when the lost
+                        commits were made.
                       properties:
                         fromLsn:
-                          description: Where the histories part.
+                          description: The LSN at which the two histories diverge.
                           maxLength: 17
                           pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                           type: string
                         until:
-                          description: When the operator first read that commit.
+                          description: When the operator first read the commit at untilLsn.
                           format: date-time
                           maxLength: 64
                           type: string
                         untilLsn:
-                          description: The highest commit that was known before the second history showed.
+                          description: The highest commit that was known before the second history appeared.
                           maxLength: 17
                           pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                           type: string
@@ -442,30 +455,30 @@ spec:
                         - untilLsn
                       type: object
                     rescue:
-                      description: Id of the last rescue, which has chosen this history.
+                      description: Id of the last rescue. That rescue chose this history.
                       maxLength: 64
                       type: string
                     resumedTerm:
-                      description: Term of the running compute that the last rescue took over.
+                      description: Term of the compute that kept running through the last rescue, and sent its WAL again.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
                     startLsn:
-                      description: Start of its WAL.
+                      description: The LSN at which the timeline's WAL starts.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     terms:
-                      description: The last terms that wrote the WAL up to there.
+                      description: The last terms that wrote the WAL up to highestCommitLsn.
                       items:
                         properties:
                           lsn:
-                            description: Where its WAL begins.
+                            description: The LSN at which this term's WAL begins.
                             maxLength: 17
                             pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                             type: string
                           term:
-                            description: The term.
+                            description: The term (election number).
                             maxLength: 20
                             pattern: ^[0-9]+$
                             type: string
@@ -482,13 +495,14 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 conditions:
-                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed);
-                    Paused; QuorumIntact (False when commits may be lost); Available (False when commits have probably
-                    stopped); on a cluster also Protected (True when a lost disk would be healed).
+                  description: The conditions of this object. Ready is True when every replica is present. Reconciling is True while a
+                    change is in progress. Stalled is True when manual action is needed. Paused is True during a pause.
+                    QuorumIntact is False when commits may be lost. Available is False when commits have probably
+                    stopped. A cluster also has Protected, which is True when a lost disk would be healed.
                   items:
                     properties:
                       lastTransitionTime:
-                        description: When status last changed.
+                        description: When the status of this condition last changed.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -497,7 +511,7 @@ spec:
                         maxLength: 32768
                         type: string
                       observedGeneration:
-                        description: The metadata.generation of the spec that it is based on.
+                        description: The metadata.generation of the spec that this condition is based on.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -517,7 +531,7 @@ spec:
                         type: string
                       type:
                         description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
-                          Protected, and one for each notice."
+                          Protected, and a condition for each further warning."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -534,7 +548,8 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 deletedOn:
-                  description: Members that have responded "deleted", which they forget at a restart.
+                  description: Members that have responded that the timeline was deleted. The operator stores this because a safekeeper
+                    forgets deletions when it restarts.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -550,19 +565,21 @@ spec:
                   minimum: 0
                   type: integer
                 fence:
-                  description: The last fence. Further attempts reuse it, so that a walproposer is restarted only once.
+                  description: "The last fence: the raising of the replicas' term before a copy. Further attempts at the copy reuse the
+                    fence, so that the compute's commits pause only once."
                   properties:
                     decidedAt:
-                      description: When it was decided. It is reused for at most 12 hours.
+                      description: When the operator decided on this fence. A fence is reused for 12 hours at most.
                       format: date-time
                       maxLength: 64
                       type: string
                     lost:
-                      description: The losses that it covers, each as long as that process runs.
+                      description: The lost replicas that this fence was raised for. The fence is valid for each of them until its safekeeper
+                        restarts.
                       items:
                         properties:
                           processStartedAt:
-                            description: Start time that its process reported.
+                            description: Start time of that safekeeper's process.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -580,7 +597,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     term:
-                      description: The term that the peers' terms are raised to.
+                      description: The term to which the remaining replicas are raised.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
@@ -591,7 +608,7 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 fencedTerm:
-                  description: The highest term that a recovery has fenced with.
+                  description: The highest term to which a recovery has raised the replicas.
                   maxLength: 20
                   pattern: ^[0-9]+$
                   type: string
@@ -600,24 +617,24 @@ spec:
                   items:
                     properties:
                       donor:
-                        description: The safekeeper that was copied.
+                        description: The safekeeper that sent the copy.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       duration:
-                        description: How long it took, like 12s.
+                        description: How long the recovery took, like 12s.
                         maxLength: 16
                         type: string
                       fencing:
-                        description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
-                          waiting, in recoveries that earlier versions stored."
+                        description: "How the votes of the lost replica were invalidated. ByTerms: by raising the term of the other replicas.
+                          ByGrace: by waiting, which only earlier versions of the operator did."
                         enum:
                           - ByTerms
                           - ByGrace
                         type: string
                       forced:
-                        description: Whether a user forced this donor.
+                        description: Whether a person forced the copy from this donor, although WAL may be lost.
                         type: boolean
                       fromLsn:
                         description: Start of the WAL that was copied.
@@ -629,7 +646,7 @@ spec:
                         maxLength: 2048
                         type: string
                       outcome:
-                        description: "Result. Cancelled: the situation changed, or the operator stopped."
+                        description: Result of the recovery. Cancelled means that the situation changed, or that the operator stopped.
                         enum:
                           - Recovered
                           - Failed
@@ -640,13 +657,13 @@ spec:
                         maxLength: 64
                         type: string
                       recipient:
-                        description: The safekeeper that was restored.
+                        description: The safekeeper that got the copy.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       startedAt:
-                        description: When it started.
+                        description: When the recovery started.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -668,7 +685,8 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 holders:
-                  description: Safekeepers that have had the timeline since then. Absent while just the members have it.
+                  description: Safekeepers that have had the timeline at any time since every member last had it. Absent while exactly the
+                    members have it.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -681,37 +699,39 @@ spec:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
                     branches:
-                      description: Branches of WAL that was given up, as in the ledger.
+                      description: What the operator knows about branches that begin in WAL that was given up, in the same encoding as in its
+                        ConfigMaps (the ledger).
                       maxLength: 96048
                       type: string
                     rescue:
-                      description: What the rescue has to remember beside status.rescue.
+                      description: What the rescue stores in addition to status.rescue.
                       properties:
                         hadQuorum:
-                          description: Set once a majority has had the history of the survivor.
+                          description: True once a majority of the members has had the WAL of the replica that the rescue copies.
                           type: boolean
                         keepsEmptyRecords:
-                          description: Set if the timeline goes on after WAL records without data, which the pageserver never uploads.
+                          description: True if the kept WAL ends in records that change no data. The pageserver never uploads such records.
                           type: boolean
                         lastCommits:
-                          description: The last known bytes of the lost WAL. Only a compute that ran before the loss can send them again.
+                          description: A digest of the last known bytes of the lost WAL. Only a compute that ran before the loss can send those
+                            bytes again.
                           properties:
                             digest:
-                              description: The first 12 hex digits of their SHA-256.
+                              description: The first 12 hex digits of the SHA-256 of that WAL.
                               maxLength: 12
                               type: string
                             fromLsn:
-                              description: Where those bytes begin.
+                              description: The LSN at which the hashed WAL begins.
                               maxLength: 17
                               pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                               type: string
                             lsn:
-                              description: Where they end.
+                              description: The LSN at which the hashed WAL ends.
                               maxLength: 17
                               pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                               type: string
                             readAt:
-                              description: When the operator first read them as committed.
+                              description: When the operator first saw that this WAL was committed.
                               format: date-time
                               maxLength: 64
                               type: string
@@ -729,7 +749,7 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 isDeletedAtController:
-                  description: Set once the storage controller has reported the deletion.
+                  description: True once the storage controller has reported that the timeline was deleted.
                   type: boolean
                 lastHandledApprove:
                   description: The last value of the annotation safekeeper.dev/approve that was carried out or refused.
@@ -758,7 +778,8 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 membersWhenWhole:
-                  description: The members when all of them last had the timeline. Absent while all of them have it.
+                  description: The list of members as it was the last time that every member had the timeline. Absent while every member
+                    has it.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -787,8 +808,8 @@ spec:
                       minimum: 0
                       type: integer
                     forced:
-                      description: "False: the recovery is safe; safekeeper.dev/approve runs it. True: it may lose WAL;
-                        safekeeper.dev/force-donor runs it."
+                      description: Whether the recovery may lose WAL. If false, the annotation safekeeper.dev/approve starts it. If true, only
+                        the annotation safekeeper.dev/force-donor does.
                       type: boolean
                     generation:
                       description: Generation of the membership configuration; 0 when there is none.
@@ -796,12 +817,12 @@ spec:
                       pattern: ^[0-9]+$
                       type: string
                     id:
-                      description: Value for the annotation. It identifies exactly this donor, recipient, members, generation and replica
-                        states.
+                      description: The value to put into the annotation safekeeper.dev/approve or safekeeper.dev/force-donor. It is valid only
+                        for this donor and recipient, and for the current members, generation and replica states.
                       maxLength: 64
                       type: string
                     interrupts:
-                      description: Number of connected computes whose walproposer it restarts.
+                      description: Number of connected computes whose commits the recovery pauses briefly, by restarting their walproposer.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -823,7 +844,7 @@ spec:
                       minimum: 0
                       type: integer
                     walLostBytes:
-                      description: "When forced: committed WAL that the donor is known to lack, in bytes."
+                      description: Bytes of committed WAL that the donor is known to lack. Only if forced is true.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -859,20 +880,20 @@ spec:
                       minimum: 0
                       type: integer
                     donor:
-                      description: The safekeeper that is copied.
+                      description: The safekeeper that sends the copy.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     fencing:
-                      description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
-                        waiting, in recoveries that earlier versions stored."
+                      description: "How the votes of the lost replica were invalidated. ByTerms: by raising the term of the other replicas.
+                        ByGrace: by waiting, which only earlier versions of the operator did."
                       enum:
                         - ByTerms
                         - ByGrace
                       type: string
                     forced:
-                      description: Whether a user forced this donor.
+                      description: Whether a person forced the copy from this donor, although WAL may be lost.
                       type: boolean
                     nextAttemptAt:
                       description: "After a failure: when the next attempt starts."
@@ -880,7 +901,7 @@ spec:
                       maxLength: 64
                       type: string
                     recipient:
-                      description: The safekeeper that is restored.
+                      description: The safekeeper that gets the copy.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -900,22 +921,23 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 redundancy:
-                  description: Replicas present / members, like 2/3.
+                  description: How many of the members have their replica, like 2/3.
                   maxLength: 16
                   type: string
                 remedy:
-                  description: What the message advises as one CamelCase word, where the reason does not say it.
+                  description: The kind of step that status.message recommends, as one CamelCase word. Present only if the reason does not
+                    imply the step.
                   maxLength: 64
                   type: string
                 replacement:
-                  description: Set when members are replaced by spec.replace or spec.drain of the cluster.
+                  description: Progress of replacing members, if the cluster's spec.replace or spec.drain names one of them.
                   properties:
                     computeHasList:
-                      description: Whether a compute was seen on the new members, or the storage controller has told it. Until then its list
-                        of safekeepers has to be changed.
+                      description: "Whether the compute has the new list of safekeepers: it was seen on the new members, or the storage
+                        controller has told it. While false, the compute's neon.safekeepers still has to be changed."
                       type: boolean
                     hasMoved:
-                      description: Whether the new members have had the timeline.
+                      description: Whether the new members have received the timeline.
                       type: boolean
                     neonSafekeepers:
                       description: The value of neon.safekeepers that the compute needs. ADDRESS-OF-SAFEKEEPER-4 stands for an address that
@@ -923,7 +945,7 @@ spec:
                       maxLength: 2048
                       type: string
                     problem:
-                      description: Why the storage controller has not changed the members yet, like its last response.
+                      description: Why the storage controller has not changed the members yet, for example the error that it last returned.
                       maxLength: 2048
                       type: string
                     safekeepers:
@@ -948,37 +970,37 @@ spec:
                   items:
                     properties:
                       commitLsn:
-                        description: End of the WAL that it knew to be committed at observedAt. A hollow replica shows the commits that it has
-                          to reach.
+                        description: End of the WAL that the replica knew to be committed at observedAt. For a hollow replica, this is the LSN
+                          that it has to reach again.
                         maxLength: 17
                         pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                         type: string
                       flushLsn:
-                        description: End of its durable WAL at observedAt.
+                        description: End of the replica's durable WAL at observedAt.
                         maxLength: 17
                         pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                         type: string
                       generation:
-                        description: Generation of its membership configuration.
+                        description: Generation (version) of the replica's membership configuration; 0 when it has none.
                         maxLength: 20
                         pattern: ^[0-9]+$
                         type: string
                       lastLogTerm:
-                        description: Term of its last WAL record.
+                        description: The term in which the replica's last WAL record was written.
                         maxLength: 20
                         pattern: ^[0-9]+$
                         type: string
                       lostSince:
-                        description: Start of the current loss.
+                        description: When the current loss of this replica was first seen.
                         format: date-time
                         maxLength: 64
                         type: string
                       message:
-                        description: What is wrong with it, in one sentence.
+                        description: What is wrong with the replica, in one sentence.
                         maxLength: 2048
                         type: string
                       observedAt:
-                        description: When the terms and LSNs were read. Growing WAL alone updates them once an hour at most.
+                        description: When the terms and LSNs were read. If only the WAL has grown, they are updated once an hour at most.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -994,9 +1016,11 @@ spec:
                         minimum: 0
                         type: integer
                       state:
-                        description: "Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had.
-                          Damaged: WAL files are missing or wrong. Corrupt: the safekeeper cannot load the files.
-                          Deleted. Unreachable. Unknown: the response was not understood."
+                        description: "State of the replica. Present: it is intact. Lost: the safekeeper does not have the timeline. Hollow: the
+                          replica lacks WAL that it once had. Damaged: WAL files are missing or have wrong bytes.
+                          Corrupt: the safekeeper cannot load the files. Deleted: the safekeeper reports that the
+                          timeline was deleted. Unreachable: the safekeeper does not respond. Unknown: its response was
+                          not understood."
                         enum:
                           - Present
                           - Lost
@@ -1008,15 +1032,17 @@ spec:
                           - Unknown
                         type: string
                       term:
-                        description: The highest term that it has voted in.
+                        description: The highest term (election number) in which the replica has voted.
                         maxLength: 20
                         pattern: ^[0-9]+$
                         type: string
                       wasDamaged:
-                        description: The same for one that was Damaged.
+                        description: True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it still
+                          is.
                         type: boolean
                       wasHollow:
-                        description: True while a replica that was Hollow is in a state that does not show whether it still lacks WAL.
+                        description: True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it still
+                          is.
                         type: boolean
                     required:
                       - safekeeperId
@@ -1026,10 +1052,12 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 rescue:
-                  description: How a timeline whose quorum is lost would go on, or the progress and the result of that.
+                  description: "The rescue of a timeline that has lost its quorum: at first the plan, then the progress, and finally the
+                    result."
                   properties:
                     absent:
-                      description: Members that may have more WAL, and that the decision gives up.
+                      description: Members that are unreachable or cannot load their replica, and so may have more WAL. Starting the rescue
+                        gives that WAL up.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1039,7 +1067,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     checkpointTimeout:
-                      description: "Set while the tenant's checkpoint_timeout may be changed: the value to put back, empty for none."
+                      description: The tenant's original checkpoint_timeout, which the rescue changes for a short time and then puts back.
+                        Empty if the tenant had no value of its own.
                       maxLength: 256
                       type: string
                     command:
@@ -1052,9 +1081,10 @@ spec:
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     compute:
-                      description: "A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its
-                        WAL. Foreign: it has written another history. Started: one was elected by itself, and may be a
-                        new one. Absent while none has shown itself."
+                      description: "What has become of a running compute. Found, Fenced: the rescue is reconnecting it to the new replicas.
+                        Resumed: it goes on without a restart. Stuck: it does not send its WAL. Foreign: it has written
+                        another history. Started: a compute was elected without the rescue's help, and may be a new one.
+                        Absent while no compute has connected."
                       enum:
                         - Found
                         - Fenced
@@ -1064,11 +1094,13 @@ spec:
                         - Started
                       type: string
                     decision:
-                      description: The value of the annotation safekeeper.dev/rescue that carries the plan out. Absent after its start.
+                      description: To start the rescue, put this value into the annotation safekeeper.dev/rescue. Absent once the rescue has
+                        started.
                       maxLength: 256
                       type: string
                     deletes:
-                      description: Members whose outdated replica is deleted, because no restore container can quarantine it.
+                      description: Members whose outdated replica the rescue deletes, because their pods have no restore container that could
+                        move it to quarantine/.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1078,22 +1110,24 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     foreignTerm:
-                      description: Term of a compute that has started on outdated replicas, and written another history.
+                      description: Term of a compute that was started on outdated replicas, and has therefore written another history of WAL.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
                     hasCompute:
-                      description: Whether the plan has seen a compute that ran after the loss.
+                      description: Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.
                       type: boolean
                     id:
-                      description: "Identifies the plan: its timeline, its source, the least that it keeps, and all that it gives up."
+                      description: Id of the rescue's plan. It is a hash of the timeline, of where the WAL comes from, of the lowest LSN that
+                        is kept, and of everything that is given up.
                       maxLength: 64
                       type: string
                     invocation:
-                      description: The command as a value, if it goes to the API server.
+                      description: The command split into program and arguments, so that the plugin can add your --context. Present only for
+                        calls of kubectl or the plugin.
                       properties:
                         args:
-                          description: Its arguments.
+                          description: The program's arguments.
                           items:
                             maxLength: 2048
                             type: string
@@ -1101,7 +1135,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         containerArgs:
-                          description: What follows `--`.
+                          description: The arguments after `--`, which are the command to run in a container.
                           items:
                             maxLength: 2048
                             type: string
@@ -1109,7 +1143,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         program:
-                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                          description: "The program to run. Kubectl: `kubectl`. Plugin: `kubectl safekeepers`. Decode: `base64 -d`."
                           enum:
                             - Kubectl
                             - Plugin
@@ -1121,7 +1155,7 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     isReplayed:
-                      description: Set once the pageserver has all that remote storage could give it.
+                      description: True once the pageserver has read all usable WAL in remote storage, or there was none.
                       type: boolean
                     keepLsn:
                       description: The decision holds only if WAL up to this LSN is kept. If less is left, the rescue is abandoned and needs a
@@ -1130,11 +1164,11 @@ spec:
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     lacksPreviousRecord:
-                      description: Set if Postgres cannot start at lsn, so the rescue writes a WAL record first.
+                      description: True if Postgres cannot start at lsn, so that the rescue first writes a WAL record.
                       type: boolean
                     lostBranches:
-                      description: Branches whose branch point is after lsn. They are lost, unless remote storage or a running compute has
-                        that WAL.
+                      description: Branches of this timeline that begin after lsn. They are lost, unless remote storage or a running compute
+                        has the WAL up to their branch point.
                       items:
                         maxLength: 128
                         pattern: ^[0-9a-f]{32}$
@@ -1143,7 +1177,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     lostWith:
-                      description: Id of the ancestor's rescue that has cut this branch off.
+                      description: Id of the rescue in which an ancestor timeline lost the WAL up to this branch's branch point.
                       maxLength: 64
                       type: string
                     lsn:
@@ -1152,16 +1186,18 @@ spec:
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     pageserverLsn:
-                      description: The pageserver's position at the plan. Absent when none was asked.
+                      description: The LSN up to which the pageserver had read when the plan was made. Absent if no pageserver was asked.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     phase:
-                      description: "Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is
-                        copied. Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the
-                        members get new replicas. Feeding: the pageserver takes the WAL of the source. Resuming: a
-                        running compute is taken over. Appending: a WAL record is written, so that Postgres can start.
-                        Done. Abandoned: it was cancelled, or what is left has changed. Retired: it was given up."
+                      description: "The phase of the rescue. Planned: it waits for your decision. Uploading: the pageserver uploads the WAL
+                        that it has read. Copying: the best remaining replica is copied to the other members. Probing:
+                        the rescue looks for later WAL in remote storage. Replaying: the pageserver reads that WAL.
+                        Feeding: the pageserver reads the WAL of the safekeeper in source. Seeding: the members get new
+                        replicas without WAL. Resuming: a compute that still runs is reconnected. Appending: a WAL
+                        record is written, so that Postgres can start. Done: the rescue has finished. Abandoned: it was
+                        cancelled, or more or less WAL is left than planned. Retired: the timeline was given up."
                       enum:
                         - Planned
                         - Uploading
@@ -1181,7 +1217,7 @@ spec:
                       maxLength: 2048
                       type: string
                     readsPartialSegments:
-                      description: Set if restore looks for partial segments in remote storage.
+                      description: True if the restore container also looks for partial (incomplete) WAL segments in remote storage.
                       type: boolean
                     refusal:
                       description: Why the rescue cannot go on.
@@ -1199,12 +1235,13 @@ spec:
                         - BranchPointLost
                       type: string
                     remoteLsn:
-                      description: End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.
+                      description: End of the later WAL that remote storage has; 0/0 if it has none. Absent while no safekeeper has been able
+                        to check.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     restarts:
-                      description: Members whose pod the plan restarts.
+                      description: Members whose pods the rescue will restart.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1219,7 +1256,8 @@ spec:
                       maxLength: 64
                       type: string
                     source:
-                      description: A safekeeper that is not copied, but whose WAL the pageserver takes first.
+                      description: A safekeeper whose replica is not copied, but whose WAL the pageserver reads before the new replicas are
+                        created.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -1230,18 +1268,19 @@ spec:
                       maxLength: 64
                       type: string
                     survivor:
-                      description: The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.
+                      description: The safekeeper whose replica is copied to the other members. Absent if the members get new replicas that
+                        begin at the pageserver's position instead.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     term:
-                      description: Term of the compute that has written last.
+                      description: Term of the last compute that wrote to the timeline.
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
                     times:
-                      description: What the positions of the plan mean in time, as far as that is known.
+                      description: Times that go with the plan's LSNs, as far as they are known.
                       properties:
                         lastKept:
                           description: Time of the last commit that the pageserver has.
@@ -1249,7 +1288,7 @@ spec:
                           maxLength: 64
                           type: string
                         lastSeen:
-                          description: When the operator has last read the furthest commit.
+                          description: When the operator last read the furthest known commit.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1264,36 +1303,39 @@ spec:
                           maxLength: 64
                           type: string
                         pageserverStarted:
-                          description: When the pageserver has started.
+                          description: When the pageserver's process started.
                           format: date-time
                           maxLength: 64
                           type: string
                       type: object
                     unusedRemoteLsn:
-                      description: End of WAL in remote storage that is left alone, because it is not proven to continue the pageserver's WAL.
+                      description: End of the WAL in remote storage that the rescue does not use, because that WAL is not proven to continue
+                        the pageserver's WAL.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     waitsFor:
-                      description: An ancestor that lacks the WAL up to the branch point.
+                      description: The ancestor timeline that this rescue waits for, because that ancestor lacks the WAL up to the branch
+                        point.
                       maxLength: 128
                       pattern: ^[0-9a-f]{32}$
                       type: string
                     walLostBytes:
-                      description: Committed WAL that is known to be nowhere, unless a running compute has it.
+                      description: Bytes of committed WAL that are known to be lost, unless a running compute still has them.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     walReplacedBytes:
-                      description: The part of walLostBytes that lies before lsn, where other WAL has replaced it. Absent if there is none.
+                      description: How many of walLostBytes lie before lsn, where other WAL has replaced them. Absent if none do.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     wasAtRest:
-                      description: "Set in a plan if the timeline was idle: the operator saw an idle quorum shortly before the loss, and the
-                        pageserver has not restarted since and has no later WAL."
+                      description: True in a plan if the timeline was idle before the loss. That means that the operator saw a majority of the
+                        replicas idle shortly before the loss, and that the pageserver has not restarted since and has
+                        no later WAL.
                       type: boolean
                   required:
                     - id
@@ -1307,8 +1349,8 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 state:
-                  description: The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while
-                    paused.
+                  description: The current state as one CamelCase word, which is the reason of the most important condition. During a
+                    pause, ",Paused" is appended.
                   maxLength: 128
                   type: string
               type: object
