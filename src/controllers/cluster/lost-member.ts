@@ -12,10 +12,15 @@ export function sharedWith(
   count: number,
 ): ReturnType<ScannedCluster['sharedWith']> {
   const isUp = isUpIn(presence);
-  const all = [...timelines.values()].flatMap(({ name, verdict }) => {
+  const all = [...timelines.values()].flatMap((record) => {
+    const { name, verdict } = record;
     const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
-    const isMember = verdict?.isObsolete === false && verdict.sets.some((members) => members.includes(id));
-    return witness === undefined || !isMember ? [] : { name, witness: Number(witness) };
+    // If the members are unknown, any safekeeper that has had the timeline may be one.
+    const mayBeMember =
+      verdict?.sets.length === 0 ? record.involves(id) : verdict?.sets.some((set) => set.includes(id));
+    return witness === undefined || verdict?.isObsolete !== false || mayBeMember !== true
+      ? []
+      : { name, witness: Number(witness) };
   });
   const start = from % Math.max(1, all.length);
   return [...all.slice(start), ...all.slice(0, start)].slice(0, count);
