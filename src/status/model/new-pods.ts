@@ -33,8 +33,10 @@ export function absentIds(cluster: SafekeeperCluster, nowMs: number): number[] {
 export function lateRestoreIds(cluster: SafekeeperCluster, nowMs: number): number[] {
   const { healing, internal } = cluster.status ?? {};
   const patienceMs = isUnavailable(cluster) ? URGENT_START_MS : START_MS;
-  // The estimate moves only when a timeline has been copied.
-  if (healing?.by === 'Restore' && nowMs < Date.parse(healing.expectedEndAt ?? '') + patienceMs) return [];
+  // An estimated end is no reason to wait while commits have stopped. `restore` containers that wait for each other try their timelines
+  // again and again, which looks like progress.
+  const endMs = healing?.by === 'Restore' && !isUnavailable(cluster) ? Date.parse(healing.expectedEndAt ?? '') : NaN;
+  if (nowMs < endMs + patienceMs) return [];
   const hasJustBegun = (id: number) =>
     internal?.starts?.some((each) => each.safekeeper === id && Math.abs(nowMs - Date.parse(each.since)) < patienceMs);
   return waitingIds(cluster).filter((id) => hasJustBegun(id) !== true);
