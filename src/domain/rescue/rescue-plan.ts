@@ -312,14 +312,21 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // Remote storage has later WAL than the replica. If the replica is ahead of the pageserver, the pageserver still reads it
-  // first, because no seed may replace a replica whose WAL the pageserver lacks.
-  if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return endLsn > lowestLsn ? fed : none;
+  // Remote storage has later WAL than the replica. The replica may end in WAL that a later term has replaced, so the
+  // pageserver reads it only if every member is ahead of the pageserver. No member could get the first seed otherwise.
+  if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
+    return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
   // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a compute is the
   // old one. No compute can send that WAL once the history was replaced.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
   return isFed ? fed : copy;
+}
+
+function areAllAhead({ replicas, baseline }: RescueInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
+  return replicas.every(
+    (each) => isUnheard(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
+  );
 }
 
 /**

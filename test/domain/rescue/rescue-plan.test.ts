@@ -41,7 +41,18 @@ test('members that are only away need no rescue', () => {
 test.each<[string, Answers, object, object]>([
   ['a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, {}, { survivor: 2n, lsn: 1_200n }],
   ['a survivor behind the pageserver', { 1: LOST, 2: at(800), 3: LOST }, {}, { survivor: undefined, lsn: 1_000n }],
-  ['remote WAL behind a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, { remoteLsn: 5_000n }, { survivor: undefined }],
+  [
+    'remote WAL after a survivor',
+    { 1: LOST, 2: at(1_200), 3: LOST },
+    { remoteLsn: 5_000n },
+    { survivor: undefined, source: undefined },
+  ],
+  [
+    'remote WAL after all replicas',
+    { 1: at(1_100), 2: at(1_200), 3: at(1_100) },
+    { remoteLsn: 5_000n },
+    { survivor: undefined, source: 2n },
+  ],
   [
     'commits that have filled the segment of a survivor that the pageserver has',
     { 1: LOST, 2: at(1_000), 3: LOST },
