@@ -259,7 +259,7 @@ export const seedSchema = z
     lastCommitUs: decimal()
       .describe(
         "Time of the pageserver's last commit, in microseconds since 1970. WAL in remote storage is used only if it " +
-          'contains that commit.',
+          'contains that commit. 0 if the pageserver has no commit.',
       )
       .optional(),
     term: decimal().describe('Term of the last compute that wrote to the timeline.'),

@@ -13,7 +13,7 @@ export type RosterPeer = Roster['peers'][number];
 export type RestoreReport = z.output<typeof reportSchema>;
 
 /** Raise it when a container that is left as it was protects less than today's. `check` then prints its patch. */
-export const CONTAINER_REVISION = 2;
+export const CONTAINER_REVISION = 3;
 
 /**
  * The variable with the safekeeper's `--remote-storage`, and the prefix of those that the container has from the safekeeper's.

@@ -20,7 +20,7 @@ import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import { layoutOf } from './pods/identities.ts';
 import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
-import { hasStorageAccess } from './pods/storage-access.ts';
+import { mayReadStorage } from './pods/storage-access.ts';
 import { admittedImage, rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import { planWebhook } from './webhook-entries.ts';
@@ -130,7 +130,8 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const obstacles = blockersOf(observed, pod, 'Repair').filter((blocker) => !blocker.isPassing);
       const refusals = steady(blockersOf(observed, pod, 'Request'));
       const rehearsal = rehearsalOf(observed, pod);
-      const lacksStorageAccess = (rehearsal?.restore === 'Template' && !hasStorageAccess(rehearsal.next)) || undefined;
+      const lacksStorageAccess =
+        (rehearsal?.restore === 'Template' && !mayReadStorage(pod, rehearsal.next)) || undefined;
       const layout = layoutOf(pod, observed.identities);
       const hasPodVolume = layout.ok && layout.value.volume !== undefined;
       const outlook = { obstacles, refusals, backoff, failure, lacksStorageAccess, hasPodVolume };

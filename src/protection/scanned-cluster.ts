@@ -24,7 +24,7 @@ export interface RepairOutlook {
   readonly obstacles: readonly LastingBlocker[];
   /** Why `repair` would refuse. */
   readonly refusals: readonly Blocker[];
-  /** Set if the safekeeper's next pod gets `restore` from a template that gives it no access to remote storage. */
+  /** Set if the safekeeper's next pod gets `restore` from a template, and that container cannot be used to read remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
   /** Set if the safekeeper's data is on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;

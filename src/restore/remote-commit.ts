@@ -1,7 +1,7 @@
 import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
 import { type History, isAtStart } from '../domain/history/history.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
-import type { Seed } from '../domain/rescue/seed.ts';
+import { NO_COMMIT, type Seed } from '../domain/rescue/seed.ts';
 import { findLastCommit } from '../safekeeper/wal/last-commit.ts';
 import { segmentNumber } from '../safekeeper/wal/wal-segment.ts';
 import type { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
@@ -14,8 +14,8 @@ const PIECE_BYTES = 1024n * 1024n;
 const RECORDS_MAX = 250_000;
 
 /**
- * Whether the uploaded WAL from `startLsn` to `endLsn` is proven to have the pageserver's last commit. Also true if the seed names
- * no commit, because the pageserver then has none of this timeline.
+ * Whether the uploaded WAL from `startLsn` to `endLsn` is proven to have the pageserver's last commit. Also true if the
+ * pageserver has no commit. False if the seed does not say, as in a status from which outdated CRDs have dropped that field.
  */
 export async function hasPageserverCommit(
   objects: UploadedObjects,
@@ -23,7 +23,7 @@ export async function hasPageserverCommit(
   seed: Pick<Seed, 'lsn' | 'lastCommitUs'>,
   history: History | undefined,
 ): Promise<boolean> {
-  if (seed.lastCommitUs === undefined) return true;
+  if (seed.lastCommitUs === undefined || seed.lastCommitUs === NO_COMMIT) return seed.lastCommitUs === NO_COMMIT;
   // Keep the previous piece of WAL cached as the search goes backwards, because a record's header may span two pieces.
   const pieces = new Map<bigint, Promise<Uint8Array>>();
   const readByte = async (position: Lsn) => {

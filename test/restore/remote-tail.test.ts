@@ -34,6 +34,7 @@ for (const piece of generateWal({ startLsn: START, segmentSize: SEGMENT_BYTES, p
 const end = (record: number) => ENDS[record]!;
 
 const SEED: Seed = {
+  lastCommitUs: 0n,
   lsn: end(5),
   relayUntilLsn: undefined,
   isProbe: true,
@@ -121,6 +122,7 @@ test("WAL is taken only if it has the pageserver's last commit, also from an ear
   const [same, other] = [{ lastCommitUs: COMMIT_US }, { lastCommitUs: COMMIT_US + 1n }];
   upload(1, 5, 20);
   expect([await taken(same), await taken(other)]).toEqual([20, undefined]);
+  expect(await taken({ lastCommitUs: undefined })).toBeUndefined();
   upload(2, 5, 50);
   expect(await taken({ ...same, lsn: end(40) })).toBeUndefined();
   uploadWhole();

@@ -1593,7 +1593,7 @@ spec:
                                       type: boolean
                                     lastCommitUs:
                                       description: Time of the pageserver's last commit, in microseconds since 1970. WAL in remote storage is used only if it
-                                        contains that commit.
+                                        contains that commit. 0 if the pageserver has no commit.
                                       maxLength: 20
                                       pattern: ^[0-9]+$
                                       type: string

@@ -5,7 +5,7 @@ import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
 import { hasReplayed, msInPhase, type PageserverRescueIn } from './rescue.ts';
-import { isBeyond, isRelay, isRelayFrom, isSeed } from './seed.ts';
+import { isBeyond, isRelay, isRelayFrom, isSeed, NO_COMMIT } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
@@ -203,7 +203,7 @@ function probeByRestore(
   if (pageserverCommit === 'Unknown' || (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id))
     return save({ ...rescue, readsPartialSegments: false });
   if (pageserverCommit === undefined) return { kind: 'Wait', on: 'Pageserver' };
-  const lastCommitUs = pageserverCommit === 'None' ? undefined : pageserverCommit;
+  const lastCommitUs = pageserverCommit === 'None' ? NO_COMMIT : pageserverCommit;
   if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true, lastCommitUs } };
   return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };
 }

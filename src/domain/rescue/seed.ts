@@ -8,6 +8,9 @@ import { INITIAL_TERM, type Term } from '../term.ts';
 // Seeds and relays ("A rescue" in docs/internals/rescue.md). A seed is a replica without WAL that begins at the
 // pageserver's position.
 
+/** `Seed.lastCommitUs` if the pageserver has no commit of the timeline. */
+export const NO_COMMIT = 0n;
+
 export interface Seed {
   readonly lsn: Lsn;
   /** If set, the seed is a relay: it claims the WAL up to here, and its safekeeper serves that WAL from remote storage. */

@@ -190,3 +190,15 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
     .filter(({ subPathExpr }) => subPathExpr === undefined)
     .map(({ mountPropagation: _propagation, ...mount }) => ({ ...mount, readOnly: true }));
 }
+
+/** The first revision of the `restore` container (`CONTAINER_REVISION`) that compares remote WAL with the pageserver's last commit. */
+const COMPARING_REVISION = 3;
+
+/**
+ * Whether the `restore` container of `next`, the pod that will replace `pod`, may look for WAL in remote storage. An earlier revision
+ * would give the pageserver that WAL without proof. The running pod's report shows the revision, unless the image changes.
+ */
+export function mayReadStorage(pod: Pod, next: Pod): boolean {
+  const report = findRestore(next)?.image === findRestore(pod)?.image ? restoreReport(pod) : undefined;
+  return hasStorageAccess(next) && (report === undefined || (report.revision ?? 0) >= COMPARING_REVISION);
+}

@@ -51,7 +51,7 @@ test('a member that can look is restarted for it, once no compute could be elect
 test("restore is told the pageserver's last commit, and looks for nothing if that cannot be known", () => {
   const stepWith = (pageserverCommit) => stepAt(sealedBut(SEALED), {}, { pageserverCommit });
   expect(stepWith(7n)).toMatchObject({ kind: 'Restart', seed: { lastCommitUs: 7n } });
-  expect(stepWith('None')).toMatchObject({ kind: 'Restart', seed: { isProbe: true, lastCommitUs: undefined } });
+  expect(stepWith('None')).toMatchObject({ kind: 'Restart', seed: { isProbe: true, lastCommitUs: 0n } });
   expect(stepWith('Unknown')).toMatchObject({ rescue: { readsPartialSegments: false } });
   expect(stepWith(undefined)).toEqual({ kind: 'Wait', on: 'Pageserver' });
 });
