@@ -41,11 +41,11 @@ export function wasAtRest(plan: RescuePlan, { lastRead, roundMs, pageserverStart
 }
 
 export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
-  const { lsn, committedLsn, pageserverLsn, remoteLsn = INVALID_LSN, absent } = plan;
+  const { lsn, committedLsn, pageserverLsn, remoteLsn = INVALID_LSN, unusedRemoteLsn = INVALID_LSN, absent } = plan;
   return (
     pageserverLsn !== undefined &&
     absent.length === 0 &&
-    [lsn, committedLsn, pageserverLsn, remoteLsn].reduce(maxLsn) <= endLsn
+    [lsn, committedLsn, pageserverLsn, remoteLsn, unusedRemoteLsn].reduce(maxLsn) <= endLsn
   );
 }
 

@@ -1,6 +1,7 @@
 import type { RescueEntry } from '../../api/rescue.ts';
 import { countOf } from '../../base/text.ts';
 import { rescueOf } from '../../api/stored-rescue.ts';
+import { INVALID_LSN, parseLsn } from '../../domain/lsn.ts';
 import { mayCancel } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
@@ -116,12 +117,20 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
   const texts = [
     walLostBytes > 0 && `committed WAL as listed${unless}`,
+    countsOnRemoteWal(entry) &&
+      `the commits from ${entry.lsn} to ${entry.committedLsn} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
     lostBranches !== undefined && 'the listed branches, which begin in that WAL',
     foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
     hasForgotten(entry) &&
       `perhaps up to 10 minutes of commits, which the pageserver had only in memory: it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
   ];
   return texts.some((text) => text !== false) ? texts : ['no commit that the operator or the pageserver has seen'];
+}
+
+/** Whether the plan keeps known commits only through remote WAL. The rescue may find no proof for that WAL, and then leaves it out. */
+function countsOnRemoteWal({ phase, lsn, committedLsn, remoteLsn = '0/0' }: RescueEntry): boolean {
+  const keptLsn = parseLsn(lsn) ?? INVALID_LSN;
+  return phase === 'Planned' && [committedLsn, remoteLsn].every((each) => (parseLsn(each) ?? INVALID_LSN) > keptLsn);
 }
 
 function whatIsUnknown(entry: RescueEntry) {
@@ -154,7 +163,7 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     deletes.length > 0 &&
-      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL`,
+      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; a compute that starts on them meanwhile loses its commits`,
     pageserverLsn !== undefined &&
       "to force an upload, the tenant's checkpoint_timeout is changed and put back; if necessary, the tenant is attached to its pageserver again",
   ];

@@ -12,6 +12,7 @@ test.each([
   ['the pageserver does not say when it started', {}, { pageserverStartedMs: Number.NaN }, false],
   ['the pageserver has more', { pageserverLsn: 901n }, {}, false],
   ['a survivor has more', { lsn: 901n }, {}, false],
+  ['remote storage has more, which is left out', { unusedRemoteLsn: 901n }, {}, false],
   ['a member is away', { absent: [3n] }, {}, false],
 ])('whether a timeline was at rest when %s', (_, plan, watch, expected) => {
   expect(wasAtRest({ ...PLAN, ...plan } as never, { ...WATCH, ...watch } as never)).toBe(expected);

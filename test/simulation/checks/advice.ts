@@ -136,6 +136,8 @@ export class AdviceChecks {
 
   private isUploadedForRescue(timeline: Timeline): boolean {
     const position = isUnderWay(rescueOf(this.world, timeline)) && this.world.pageserver?.of(timeline);
+    // The plan says that a compute which starts on the outdated replicas loses its commits.
+    if (position && timeline.hasLostCommits && rescueOf(this.world, timeline)?.foreignTerm !== undefined) return true;
     return !!position && Math.min(position.uploaded, timeline.heldIn(position.log)) >= timeline.acknowledged.end;
   }
 
