@@ -286,7 +286,7 @@ function confirm(
   const confirmation = order.engine.confirm(intent, {
     ...order,
     ...finalRead,
-    reads: withTombstones(finalRead.reads, order.record.memberFacts),
+    reads: withTombstones(finalRead.reads, order.record.memberFacts, order.record.positions.baseline),
     raisedAtMs,
   });
   return confirmation.kind === 'Discarded' ? discarded(confirmation.message) : confirmation;

@@ -49,8 +49,9 @@ export async function observe(
   const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
   const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
-  await askWhetherDeleted(context, withTombstones(reads, record.memberFacts), signal);
-  const hashed = await withFingerprints(context, withTombstones(reads, record.memberFacts), signal);
+  const corrected = () => withTombstones(reads, record.memberFacts, record.positions.baseline);
+  await askWhetherDeleted(context, corrected(), signal);
+  const hashed = await withFingerprints(context, corrected(), signal);
   const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
   const observation = await followLosses(context, compared, signal);
   rememberReads(context, observation);

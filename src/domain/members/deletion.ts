@@ -1,5 +1,6 @@
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import type { Members } from './members.ts';
+import type { Baseline } from '../history/record.ts';
 import { isMember, NO_MEMBERSHIP, quorumSize } from '../membership.ts';
 import { type Answer, answersOf, type Observation, type Reading } from '../observation.ts';
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
@@ -55,20 +56,34 @@ export function planDeletion(
  */
 export function withTombstones(
   observation: Observation,
-  { deletedOn, holders, members }: Readonly<Record<'deletedOn' | 'holders' | 'members', readonly SafekeeperId[]>>,
+  {
+    deletedOn,
+    holders,
+    members,
+    isConfigured,
+  }: Readonly<Record<'deletedOn' | 'holders' | 'members', readonly SafekeeperId[]>> & {
+    readonly isConfigured?: boolean;
+  },
+  baseline?: Pick<Baseline, 'generation' | 'rescue'>,
 ): Observation {
   const readings = [...observation.values()];
   if (readings.every(({ answer }) => answer.kind === 'Status')) return observation;
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
+  // While no replica responds, the last configuration that was seen names the members.
+  const isConfiguredOn = (id: SafekeeperId) =>
+    newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
   // A member may respond "deleted" merely because it was once excluded. That is assumed only if no other member responds
   // "deleted". At the first read of a timeline this cannot be judged, because its earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&
-    readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isMember(newest, id)).length === 1;
+    readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
+  // The replicas may have gone back to a configuration from before the exclusion, so the generation that was seen before counts too. A
+  // rescue forgets that generation.
+  const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
-    newest.generation > 1 && newest.newMembers === null && isMember(newest, id) && mayBeOld && !holders.includes(id);
+    hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);
   const read = ({ id, answer }: Reading): Answer => {
     if (deletedOn.includes(id)) return answer.kind === 'NotFound' ? { kind: 'Deleted' } : answer;
     return answer.kind === 'Deleted' && isAddedAgain(id) ? { kind: 'NotFound' } : answer;
