@@ -102,7 +102,14 @@ const ROWS = {
     readLog(trouble, `Check the log and the disk of safekeeper ${trouble.repair.id}`),
   ReadRestoreLog: (trouble) =>
     trouble.repair?.kind === 'RestartsKeepFailing' &&
-    readLog(trouble, 'See the log of its restore container', 'restore'),
+    readLog(
+      trouble,
+      // A copy on a safekeeper that no compute writes to falls behind at once, and looks hollow again.
+      trouble.reason === 'ReplicaHollow'
+        ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. Otherwise see the log of its restore container`
+        : 'See the log of its restore container',
+      'restore',
+    ),
   RemoveCauseAndRestart: ({ repair, restart, cause }) =>
     repair?.kind === 'RestoreFails' &&
     restart !== undefined &&
