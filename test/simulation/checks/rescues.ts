@@ -82,7 +82,12 @@ export class RescueChecks {
         knowledge.of(each).exists || world.inService.some(({ disk }) => disk.has(each));
       // Only the pageserver shows an ancestor that no safekeeper has.
       const noticeS = pageserver.lineOf(timeline).every(isSeen) ? ROUND_S : SWEEP_S;
-      if (knowledge.watched(`${name} is safe without its past`, isClaimed && isDead) > noticeS)
+      if (
+        knowledge.watched(
+          `${name} is safe without its past`,
+          isClaimed && isDead && !pageserver.awaitsAncestor(timeline),
+        ) > noticeS
+      )
         yield {
           kind: '"Safe" though a branch is built on WAL that was given up',
           detail: resources.describe(timeline),

@@ -98,6 +98,15 @@ export class Pageserver {
     );
   }
 
+  /** Whether it only has yet to read its ancestor up to the branch point, and a majority has that WAL. */
+  awaitsAncestor(timeline: Timeline): boolean {
+    const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
+    if (ancestor === undefined || this.deleted.has(timeline) || this.cannotServe(ancestor)) return false;
+    const logs = ancestor.members.map((id) => this.neon.safekeeper(id).replica(ancestor)?.log);
+    const having = logs.filter((log) => log !== undefined && log.end >= at && authorAt(log, at) === author);
+    return this.of(ancestor).memory < at && !ancestor.hasEverForked && 2 * having.length > logs.length;
+  }
+
   upload(): void {
     for (const position of this.positions.values()) position.uploaded = position.memory;
   }
