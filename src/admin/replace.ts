@@ -105,7 +105,7 @@ function consequences(
       : []),
     ...(sharedPlain > 0
       ? [
-          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores them until their spec.members name another safekeeper.`,
+          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores such a timeline until its spec.members names another safekeeper.`,
         ]
       : []),
     ...(configured > 0

@@ -196,7 +196,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`With ${code('protection.injectRestore')} the operator restarts the pod, unless the message says that it does not.`,
   },
   ReplicaStuck: {
-    todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then.',
+    todo: 'Look at the log and the disk of that safekeeper, and restart it. A safekeeper whose disk was full writes nothing until it is restarted.',
     more: 'Leave the other safekeepers alone meanwhile, because every commit needs them.',
   },
   StorageControllerSilent: {
