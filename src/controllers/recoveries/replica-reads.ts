@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { describeError } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { type Answer, hasAnswered, type Observation } from '../../domain/observation.ts';
-import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts, Positions } from '../../domain/replicas/timeline-facts.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/access/read-replicas.ts';
 import { askReplica, identify } from '../../recovery/access/safekeeper-access.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
@@ -15,7 +15,7 @@ export interface Observer {
     readonly inventory: Inventory;
     readonly pods: readonly unknown[];
   };
-  readonly record: { readonly memberFacts: MemberFacts };
+  readonly record: { readonly memberFacts: MemberFacts; readonly positions: Positions };
   readonly timeline: TenantTimelineId;
   readonly clock: Clock;
 }
