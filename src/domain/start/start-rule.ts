@@ -59,6 +59,8 @@ export function mustSeal(
   // needed: a replica that a compute creates again lacks the generation, and can vote only together with another such
   // replica. And a seal has a cost: the operator can pull a missing replica, but has to restart the pod for a sealed
   // one.
+  // Once the quorum is lost, the operator pulls nothing by itself, and two such replicas could elect a compute.
+  if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
 

@@ -19,6 +19,7 @@ test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
   ['one with a generation beside a member that is away', true, { hasGeneration: true }, { isManaged: true }],
   ['one with a generation beside another loss', true, { hasGeneration: true, others: ['Lost'] }, { isManaged: true }],
   ['one with a generation and unknown members', true, { hasGeneration: true, others: [] }, { isManaged: true }],
+  ['one with a generation and no quorum, wherever it runs', true, { hasGeneration: true, refusal: 'QuorumLost' }],
   ['a seal with a generation', true, { own: 'Sealed', hasGeneration: true }],
   ['a hollow one, even alone', true, { own: 'Unfit', hasGeneration: true, others: [] }, { isOrdered: true }],
   ['one that could not be compared', false, { own: 'Unjudged' }],
