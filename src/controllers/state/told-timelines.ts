@@ -2,7 +2,7 @@ import { isBaselineOutdated } from '../../api/baseline-fields.ts';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { groupOf, NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
 import type { Baseline } from '../../domain/history/record.ts';
-import type { Positions } from '../../domain/replicas/timeline-facts.ts';
+import { committedOn, type Positions } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineRecord } from './record.ts';
 import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
@@ -43,7 +43,7 @@ export function toldTimelines(
 }
 
 function lineOf({ baseline, replicas }: Positions, kept: string | undefined): string {
-  const commits = new Map([...replicas].map(([id, { commitLsn }]) => [id, { commitLsn }]));
+  const commits = new Map([...replicas].map(([id, known]) => [id, { commitLsn: committedOn(known, baseline) }]));
   const earlier = kept === undefined ? undefined : unpackPositions(kept);
   const isKept =
     earlier !== undefined &&

@@ -134,6 +134,15 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
+ * How much committed WAL a member had when it was last read. A restart makes a safekeeper forget its last commit position. But WAL
+ * that the baseline's term wrote is committed up to the baseline's end.
+ */
+export function committedOn(known: KnownPosition | undefined, baseline: Baseline | undefined): Lsn | undefined {
+  if (known === undefined || !('term' in known) || known.lastLogTerm !== baseline?.term) return known?.commitLsn;
+  return maxLsn(known.commitLsn ?? INVALID_LSN, minLsn(known.flushLsn, baseline.endLsn));
+}
+
+/**
  * How far a pageserver can read the timeline. A safekeeper serves only WAL that it knows to be committed. A crash makes it forget its
  * last commits, until a compute is elected again.
  */

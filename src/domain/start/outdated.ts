@@ -5,7 +5,7 @@ import { findContradiction } from '../replicas/baseline.ts';
 import type { Baseline } from '../history/record.ts';
 import { hasOverruledCommits } from '../replicas/conflict.ts';
 import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../history/history.ts';
-import type { Positions } from '../replicas/timeline-facts.ts';
+import { committedOn, type Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
 // Judges the replicas of a stopped safekeeper by the baseline, which is the history that the operator has stored ("One
@@ -19,7 +19,7 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   // Ignore a baseline that is older than the replica's start. A rescue or a compute has begun the timeline again since
   // the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
-  const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
+  const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
   // Leave a replica with conflicting commits in place, so that the operator sees the conflict. Its vote does no more
   // harm than the vote of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
