@@ -319,7 +319,12 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a compute is the
   // old one. No compute can send that WAL once the history was replaced.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
-  const isFed = endLsn < best.flushLsn || mayRegainBranch || mayHideMore(input, best, committedLsn);
+  // Seeds are refused if a damaged replica has more WAL, and the branch that is left then would lack commits of the best replica.
+  const maySeed = !input.replicas.some(
+    ({ state, status }) =>
+      state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
+  );
+  const isFed = endLsn < best.flushLsn || (maySeed && (mayRegainBranch || mayHideMore(input, best, committedLsn)));
   return isFed ? fed : copy;
 }
 
