@@ -147,12 +147,16 @@ function mayBeRestarted(world: World, id: number): boolean {
   );
 }
 
-/** The decision keeps all of the survivor's WAL, so a member with less is replaced. `unfinishedRescues` expects that to end. */
+/**
+ * After two histories no member is known to merely lag, so one with less WAL than the survivor is replaced. `unfinishedRescues` expects
+ * that to end.
+ */
 function lacksSurvivorsTail(world: World, timeline: Timeline): boolean {
   const entry = rescueOf(world, timeline);
   const endOf = (id: number) => world.neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity;
   return (
     entry?.phase === 'Copying' &&
+    timeline.hasEverForked &&
     world.protection === undefined &&
     timeline.members.some((id) => endOf(id) < parsePosition(entry.lsn))
   );
