@@ -16,6 +16,7 @@ import { cut } from '../../api/bounds.ts';
 import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
+import { soundEnd } from '../../domain/history/history.ts';
 import { givenUpUploadsEnd } from '../../domain/rescue/remote-history.ts';
 import { withReplacedEnd } from '../../domain/history/record.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
@@ -99,7 +100,7 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
   // If a replica has WAL after the last known commit, do not call the timeline idle. That WAL may be committed too, because a safekeeper
   // forgets its latest commit position in a crash.
-  if (witnesses.some(({ status }) => status.flushLsn > (baseline?.endLsn ?? status.flushLsn)))
+  if (witnesses.some(({ status }) => soundEnd(baseline, status) > (baseline?.endLsn ?? status.flushLsn)))
     return record.noteRest(undefined);
   if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
   if (baseline?.endLsn !== record.positions.baseline?.endLsn) return record.noteRest(undefined);

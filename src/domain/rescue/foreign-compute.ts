@@ -70,7 +70,11 @@ export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Te
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  const isAfter = baseline !== undefined && (sharedCommit?.lsn ?? 0n) >= baseline.endLsn;
+  // The tail of an earlier term does not count, because the baseline shows that it was replaced.
+  const isAfter =
+    baseline !== undefined &&
+    relate(baseline, log).kind === 'Extension' &&
+    (sharedCommit?.lsn ?? 0n) >= baseline.endLsn;
   return differsFromPageserver(log) && (isAfter || termHistory.some(isNew));
 }
 
