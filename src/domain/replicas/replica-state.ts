@@ -45,6 +45,10 @@ export function isWitness(replica: Replica): replica is Witness {
   return replica.state === 'Present';
 }
 
+export function isUnheard({ state }: Replica): boolean {
+  return state === 'Unreachable' || state === 'Unknown';
+}
+
 /**
  * Judges every member by its own response, its peers' responses and its state at earlier reads. A member that was not
  * read is Unknown.
