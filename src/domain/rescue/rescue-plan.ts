@@ -12,29 +12,22 @@ import { hasWal } from '../history/history.ts';
 import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
-import { type Evidence, earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
-import type { LastCommit, PageserverCommit } from './pageserver.ts';
+import { earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
+import type { PageserverCommit } from './pageserver.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond } from './seed.ts';
-import { chooseSource } from './source.ts';
+import { chooseSource, type SourceInput } from './source.ts';
 
 // Plans a rescue: what is left of a timeline whose quorum is lost, and at which LSN it would go on ("A rescue" in
 // docs/internals/rescue.md).
 
 /** What a rescue knows in addition to the input of `planRecovery`. */
-export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
+export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
   readonly timeline: TenantTimelineId;
   readonly wallTimeMs: number;
   readonly members: Members;
   /** Safekeepers that a person has declared gone for good. */
   readonly replaced?: readonly SafekeeperId[] | undefined;
-  /** The pageserver's last commit, as it is stored with the rescue's plan. */
-  readonly lastCommit?: LastCommit | undefined;
-  /**
-   * Where the whole segments in remote storage end, if that is after the end of every replica; otherwise 0. Undefined
-   * if no safekeeper could check.
-   */
-  readonly remoteLsn: Lsn | undefined;
   /**
    * The end of the whole segments in remote storage that the rescue does not use, because they are not proven to continue the
    * pageserver's WAL.
@@ -52,8 +45,6 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
   readonly isNextRecordCut?: boolean | undefined;
   /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
   readonly membership: Membership | undefined;
-  /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
-  readonly managed: readonly SafekeeperId[];
   /** The `managed` members whose pod would not come back after a restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
   /** The `managed` members whose `restore` can list remote storage, and so finds partial segments. */

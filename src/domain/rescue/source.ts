@@ -1,5 +1,6 @@
 import { relate, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
+import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
@@ -8,19 +9,32 @@ import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-posi
 import { isUnheard, isWitness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
+import type { Evidence } from './foreign-compute.ts';
+import type { LastCommit } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
-import type { RescueInput } from './rescue-plan.ts';
 import { isBeyond, isRelay, isSeed } from './seed.ts';
 
 // Chooses the replica whose WAL a rescue keeps, and whether it is copied (the survivor) or only read by the pageserver
 // (the source).
+
+export interface SourceInput extends Evidence {
+  /** The pageserver's last commit, as it is stored with the rescue's plan. */
+  readonly lastCommit?: LastCommit | undefined;
+  /**
+   * Where the whole segments in remote storage end, if that is after the end of every replica; otherwise 0. Undefined
+   * if no safekeeper could check.
+   */
+  readonly remoteLsn: Lsn | undefined;
+  /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
+  readonly managed: readonly SafekeeperId[];
+}
 
 /**
  * Chooses how the best replica is used. It is copied as the survivor only if that gives up nothing that seeds could
  * keep, and keeps nothing that was never committed. Otherwise it is the source: the pageserver reads its usable WAL.
  * Without a pageserver it is always copied.
  */
-export function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
+export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
   const best = bestReplica(input, foreignTerm);
   const lowestLsn = pageserver.kind === 'Position' ? pageserver.lowestLsn : INVALID_LSN;
@@ -48,7 +62,7 @@ export function chooseSource(input: RescueInput, foreignTerm: Term | undefined, 
   return isFed ? fed : copy;
 }
 
-function areAllAhead({ replicas, baseline }: RescueInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
+function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
   return replicas.every(
     (each) => isUnheard(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
   );
@@ -58,7 +72,7 @@ function areAllAhead({ replicas, baseline }: RescueInput, foreignTerm: Term | un
  * The most advanced replica from which the timeline can go on. A replica that has less than the baseline qualifies too,
  * because it may be the most that still exists. Without a pageserver to compare with, only a witness qualifies.
  */
-function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
+function bestReplica(input: SourceInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
   const usable = replicas.flatMap((replica) => {
     const { id, state, status } = replica;
@@ -87,7 +101,7 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
  * got. Without `restore`, the replica would have to be deleted to check the remote segment. In that case the function returns
  * true only if known commits fill the segment.
  */
-function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
+function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;
   const [size, endLsn] = [BigInt(SEGMENT_BYTES), replica.flushLsn];
   if (managed.length === 0) return remoteLsn === undefined && committedLsn / size > endLsn / size;
@@ -98,7 +112,7 @@ function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: L
  * Whether the replica may lag without the pageserver showing it, because the pageserver has restarted since its last
  * commit. That matters only where safekeepers upload their WAL.
  */
-function mayLagUnseen({ lastCommit, baseline }: RescueInput, replica: ReplicaStatus): boolean {
+function mayLagUnseen({ lastCommit, baseline }: SourceInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;
   if (lastCommit === undefined || backupLsn <= timelineStartLsn || replica.compute === 'Streaming') return false;
   const wasLevel = baseline !== undefined && baseline.commitLsn >= flushLsn;
