@@ -40,6 +40,16 @@ export function isUnready({ status }: Pod): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status !== 'True') === true;
 }
 
+/**
+ * Whether the pod is not ready only because its kubelet has stopped reporting. Kubernetes then clears the condition `Ready`, and leaves the
+ * conditions from which the kubelet had derived it. The pod's containers may still run and serve.
+ */
+export function isUnreported(pod: Pod): boolean {
+  const holds = (type: string) => pod.status?.conditions?.some((each) => each.type === type && each.status === 'True');
+  const gates = pod.spec.readinessGates?.map(({ conditionType }) => conditionType) ?? [];
+  return !isReady(pod) && ['ContainersReady', ...gates].every(holds);
+}
+
 /** Of all containers. A restart runs no init container, and may find another disk. */
 export function restartsOf({ status }: Pod): number {
   return (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + (restartCount ?? 0), 0);

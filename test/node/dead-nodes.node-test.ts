@@ -98,6 +98,10 @@ test('a partition replaces nothing', async () => {
   await compute.expectNoPause('a partition', async () => {
     await onNode('node2', 'cut api');
     await expectSignOfLife('it responds at');
+    // By these two conditions a rollout tells a pod on a silent node from a broken one.
+    const condition = (type: string) =>
+      kubectl(`get pod sk-0 -o 'jsonpath={..conditions[?(@.type=="${type}")].status}'`);
+    expect([await condition('Ready'), await condition('ContainersReady')]).toEqual(['False', 'True']);
     // The stand-in acknowledges no WAL.
     if (isReal) {
       await onNode('node2', 'cut node1-pods');

@@ -173,6 +173,16 @@ describe('a rollout', () => {
     expect(step([down(1, { volumes: [{ name: 'data', emptyDir: {} }] }), second])).toBe('waits');
   });
 
+  test('keeps a pod that is not ready only because its node is silent', () => {
+    const conditions = [
+      { type: 'Ready', status: 'False' },
+      { type: 'ContainersReady', status: 'True' },
+    ];
+    const unready = (spec = {}) => pod(1, { labels: GUARDED, spec, status: { conditions } });
+    expect(step([unready(), second, third])).toBe('waits');
+    expect(step([unready({ readinessGates: [{ conditionType: 'theirs' }] }), second, third])).toBe('Delete sk-0');
+  });
+
   test('gives a pod time to become ready after a long restore, unless that has failed', () => {
     const restored = (exitCode: number) => {
       const state = { terminated: { exitCode, finishedAt: new Date(0).toISOString() } };

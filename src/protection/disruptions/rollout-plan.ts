@@ -10,7 +10,7 @@ import {
 } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { isPersistent, restoreState } from '../pods/layout.ts';
-import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
+import { isReady, isTerminating, isUnreported, type Pod, workloadOf } from '../pods/pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { type Budgets, selects } from './budget.ts';
 import type { GateView } from './gate.ts';
@@ -97,7 +97,8 @@ function podsInUse(view: ClusterView): Pod[] {
 function isBroken(view: RolloutView, pod: Pod): boolean {
   if (Math.abs(view.nowMs - startedAtMs(pod)) < STARTING_MS) return false;
   const keepsDisk = isPersistent(layoutOf(pod, view.identities));
-  if (!isReady(pod)) return restoreState(pod)?.running === undefined;
+  // A pod on a silent node may be serving computes. If it were deleted, its kubelet would stop it whenever the node returns.
+  if (!isReady(pod)) return !isUnreported(pod) && restoreState(pod)?.running === undefined;
   const others = podsInUse(view).filter((other) => other !== pod);
   const areOthersHealthy =
     absentIds(view, idOf(view, pod)).length === 0 && others.some((other) => isVerified(view, other));

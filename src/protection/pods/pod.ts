@@ -3,7 +3,15 @@ import { podMarks } from '../../api/protection.ts';
 import type { AsJson } from '../../base/json.ts';
 import type { Pod } from '../../kube/core-objects.ts';
 
-export { isReady, isTerminating, isUnready, type Pod, PODS, restartsOf } from '../../kube/core-objects.ts';
+export {
+  isReady,
+  isTerminating,
+  isUnready,
+  isUnreported,
+  type Pod,
+  PODS,
+  restartsOf,
+} from '../../kube/core-objects.ts';
 
 export type Container = AsJson<V1Container>;
 export type SecurityContext = AsJson<V1SecurityContext>;

@@ -261,8 +261,9 @@ export class Nodes {
     const [pod, name] = [this.podOf(safekeeper), nameOf(safekeeper)];
     const node = pod?.spec.nodeName ?? '';
     const downS = this.nowS - (this.faults.get(node)?.atS ?? Infinity);
-    if (downS >= NOT_READY_S && pod?.status?.conditions?.[0]?.status === 'True')
-      kubernetes.patch('pods', name, { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
+    const [ready, ...others] = pod?.status?.conditions ?? [];
+    if (downS >= NOT_READY_S && ready?.status === 'True')
+      kubernetes.patch('pods', name, { status: { conditions: [{ type: 'Ready', status: 'False' }, ...others] } });
     const toleration = pod?.spec.tolerations?.find(({ key }) => key === 'node.kubernetes.io/unreachable');
     if (downS >= NOT_READY_S + (toleration ? (toleration.tolerationSeconds ?? Infinity) : EVICTION_S))
       this.evict(safekeeper);

@@ -107,7 +107,8 @@ function nameOf(ordinal: number): string {
 
 function readiness(responds: boolean, { time }: Kubernetes) {
   const lastTransitionTime = new Date(time.wallMs).toISOString();
-  return { conditions: [{ type: 'Ready', status: responds ? 'True' : 'False', lastTransitionTime }] };
+  const status = responds ? 'True' : 'False';
+  return { conditions: ['Ready', 'ContainersReady'].map((type) => ({ type, status, lastTransitionTime })) };
 }
 
 function initStatus({ spec }: Stored, state: object) {
