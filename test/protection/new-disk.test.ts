@@ -229,7 +229,8 @@ describe('the decision', () => {
   test('without a free node the claim goes first, if a new node may come and would help', () => {
     const [down, deleted] = [nodesWith().slice(0, 3), nodesWith().slice(0, 2)];
     expect(decision({ nodes: deleted }).isSpread).toBe(true);
-    expect(decision({ nodes: down, autoscaler: 'ClusterAutoscaler' }).isSpread).toBe(true);
+    // Cluster Autoscaler accepts names, which also exclude the node of a peer that has no pod.
+    expect(decision({ nodes: down, autoscaler: 'ClusterAutoscaler' }).isSpread).toBeUndefined();
     expect(decision({ autoscaler: 'Karpenter' }).isSpread).toBe(true);
     const next = { ...PENDING, spec: { ...PENDING.spec, nodeSelector: { 'kubernetes.io/hostname': 'node-3' } } };
     for (const changes of [{ nodes: down }, { nodes: deleted, classes: [STATIC] }, { nodes: deleted, next }])

@@ -46,7 +46,8 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   const canSteer = view.spec.protection?.injectRestore === true && !isFirstToBind;
   if (canSteer && fitting.some(isFree))
     return ok(facts.autoscaler === 'Karpenter' ? forAutoscalers(facts, placement) : placement);
-  if (canSteer && mayAwaitNode(facts, claim)) return ok(forAutoscalers(facts, placement));
+  if (canSteer && mayAwaitNode(facts, claim))
+    return ok(facts.autoscaler === 'ClusterAutoscaler' ? placement : forAutoscalers(facts, placement));
   if (fitting.length === 0) return err({ why: 'no ready node can take both the new pod and a new volume. Add a node' });
   const reachable = isFirstToBind ? facts.nodes.filter((node) => hasVolume(facts, claim, node)) : fitting;
   const wrong = reachable.find((node) => !isFree(node) || !fitting.includes(node));
