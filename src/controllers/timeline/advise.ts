@@ -3,7 +3,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { type Action, type Address, type Advice, describeAdvice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { PodRestart } from '../../domain/next-steps/restart.ts';
+import { isUnmanaged, type PodRestart } from '../../domain/next-steps/restart.ts';
 import * as table from '../../domain/next-steps/timeline-steps.ts';
 import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
@@ -81,11 +81,12 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
   const { pod, refusals, hasPodVolume, mayPause, mayPauseIdle } = repairOutlooks.of(id);
   const isDiskNeeded = refusals.some(({ reason }) => reason === 'DiskNeeded');
   const stop = mayPause === true ? 'AnyTime' : mayPauseIdle === true ? 'WithoutComputes' : undefined;
-  const hasToStay = isDiskNeeded && hasLasted(context);
+  const deadlock = repairOutlooks.deadlockOf(id);
+  const hasToStay = (isDiskNeeded || isUnmanaged(deadlock)) && hasLasted(context);
   const mayStopInPlace = hasToStay && hasPodVolume === true ? stop : undefined;
-  const sealedPod = hasToStay ? context.cluster.podOf(id) : undefined;
+  const sealedPod = hasToStay && isDiskNeeded ? context.cluster.podOf(id) : undefined;
   const liftsSeal = sealedPod === undefined ? undefined : liftAndAnnotate(sealedPod, [context.timeline.timelineId]);
-  return { id, pod, refusals, needsRestore, deadlock: repairOutlooks.deadlockOf(id), mayStopInPlace, liftsSeal };
+  return { id, pod, refusals, needsRestore, deadlock, mayStopInPlace, liftsSeal };
 }
 
 /**

@@ -28,8 +28,8 @@ export interface PodRestart extends PodStop {
   readonly deadlock?: Deadlock | undefined;
   /**
    * When a person may stop only the safekeeper's container for a moment. It is set only if the pod's deletion has long been
-   * refused, because the pod's data would be deleted too. `WithoutComputes` means: only after the computes of all timelines that
-   * lack a replica are stopped.
+   * refused, either because the pod's data would be deleted too, or for the reason in {@link isUnmanaged}. `WithoutComputes` means:
+   * only after the computes of all timelines that lack a replica are stopped.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
@@ -42,6 +42,11 @@ export interface PodRestart extends PodStop {
 export interface Deadlock {
   /** Why `repair --all` would refuse. */
   readonly refusalOfAll: Refusal | undefined;
+}
+
+/** Whether repairs wait for each other, and the pods cannot be restarted together because they are of a kind that the operator never restarts. */
+export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
+  return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
 }
 
 /** The way out of restarts that wait for each other. Undefined while a temporary obstacle prevents restarting all pods. */
@@ -69,15 +74,17 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
   };
 }
 
-export function repairInPlace({ id, mayStopInPlace }: PodRestart): Advice {
+export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Advice {
+  const why = refusals.some(({ reason }) => reason === 'DiskNeeded')
+    ? `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data.`
+    : `Other timelines need safekeeper ${id}, and their own repairs cannot go first.`;
   const first =
     mayStopInPlace === 'WithoutComputes'
       ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'
       : `So stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause during the next step.`;
   return {
     text:
-      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ${first} ` +
-      `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
+      `${why} ${first} ` + `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
   };
 }
 

@@ -90,7 +90,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'moves the directory away in its pod': {
     words: /keep the pod and move the directory while only its container is stopped/,
-    applies: ({ setup }, { timeline }) => setup.volume === 'EmptyDir' && timeline !== undefined,
+    applies: ({ setup }, { timeline }) => setup.volume !== 'None' && timeline !== undefined,
     ...forEach(
       (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartContainer(each)),
     ),
