@@ -63,7 +63,7 @@ interface Causes {
   StormBrake: object;
   PageserverStuck: object;
   OnlySealsLeft: object;
-  ClusterStalled: { readonly text: string };
+  ClusterStalled: { readonly reason: string; readonly text: string };
   /** `selector` is absent if only one timeline waits for approval. */
   ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
   TimelineBlocked: Quote;
@@ -74,7 +74,7 @@ interface Causes {
   ClusterPaused: object;
   TimelinePaused: { readonly who: string; readonly count: number };
   ComputesNeedList: { readonly count: number };
-  Notice: Quote;
+  Notice: Quote & { readonly reason: string };
   Unprotected: object;
   /** Commits have stopped, or may have. */
   Unexplained: object;
@@ -245,7 +245,9 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected using that value`,
     },
   ],
-  Notice: quote,
+  // The step for a stalled cluster may quote the same condition.
+  Notice: (cause, all) =>
+    all.some((each) => each.kind === 'ClusterStalled' && each.reason === cause.reason) ? [] : quote(cause),
   Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],
   Unexplained: (_, all) =>
     all.some(({ kind }) => kind !== 'Unexplained' && kind !== 'RescueUnderWay')

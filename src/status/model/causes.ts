@@ -144,8 +144,17 @@ function clusterProblems({ cluster, groups }: ClusterFacts, context: ViewContext
     group.reason === stalled?.reason ||
     (stalled?.reason === 'StormBrake' && (needsRescue(group) || group.reason === 'Rescuing'));
   if (stalled?.status === 'True' && !groups.some(isCovered)) {
-    const text = `${stalled.reason}: ${runbookOf(stalled.reason, addressFor(cluster, context))}`;
-    return [stalled.reason === 'StormBrake' ? { kind: 'StormBrake' } : { kind: 'ClusterStalled', text }];
+    // A problem that has a condition of its own is described best by that condition.
+    const own = findCondition(conditions, stalled.reason);
+    const text =
+      own?.status === 'True'
+        ? `${own.message} ${seeRunbook(stalled.reason)}`
+        : `${stalled.reason}: ${runbookOf(stalled.reason, addressFor(cluster, context))}`;
+    return [
+      stalled.reason === 'StormBrake'
+        ? { kind: 'StormBrake' }
+        : { kind: 'ClusterStalled', reason: stalled.reason, text },
+    ];
   }
   const count = Math.min(
     (timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson)),
@@ -196,7 +205,11 @@ function causeOf(
 function runbookOf(reason: string, address: Address): string {
   const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
   const plain = writeProse(todo ?? 'Read its message.', address);
-  return `${plain} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
+  return `${plain} ${seeRunbook(reason)}`;
+}
+
+function seeRunbook(reason: string): string {
+  return `See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
 }
 
 /** Recoveries and replacements that wait for something which a person has set, or has to set. */
@@ -244,6 +257,7 @@ function notices({ cluster }: ClusterFacts): Found[] {
       ? when(status === 'False', { kind: 'Unprotected' })
       : when(type === reason && status === 'True' && type !== 'Paused' && type !== 'Available', {
           kind: 'Notice',
+          reason,
           text: message,
         }),
   );

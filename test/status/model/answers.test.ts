@@ -320,6 +320,12 @@ test('the pageservers are named, not named, or not read', () => {
   const stuck = claiming({ PageserverStuck: ['True', 'PageserverStuck'] }, { PageserverStuck: 'It takes no WAL.' });
   expect(ask('pageservers', naming(stuck))).toBe('red Stuck: It takes no WAL.');
   expect(ask('todo', naming(stuck))).toBe('yellow 1 step: It takes no WAL.');
+  const stalled = claiming(
+    { PageserverStuck: ['True', 'PageserverStuck'], Stalled: ['True', 'PageserverStuck'] },
+    { PageserverStuck: 'It takes no WAL.' },
+  );
+  expect(ask('todo', naming(stalled))).toMatch(/^red Needs you: It takes no WAL. See \S+#pageserverstuck/);
+  expect(ask('todo', naming(stalled))).not.toContain('Afterwards');
 });
 
 describe('what needs nobody', () => {
@@ -403,7 +409,11 @@ test('nobody has to bring back a safekeeper whose new pod starts, until that is 
 
 test.each([
   ['the restart of all pods', restartAll({ refusalOfAll: undefined })!, /commits pause on every timeline/],
-  ['the repair in place', repairInPlace({ id: 2n } as PodRestart), /Commits of other timelines may pause/],
+  [
+    'the repair in place',
+    repairInPlace({ refusals: [], id: 2n } as PodRestart),
+    /Commits of other timelines may pause/,
+  ],
 ])('%s is the recommended step, with its price', (_, { text }, price) => {
   const claims: Claims = { ...PULLING, Stalled: ['True', 'ReplicaHollow'] };
   const status = { ...waitingStatus('Idle'), conditions: conditions(claims), advice: { text } };
