@@ -11,7 +11,7 @@ import { CRASHING, planRepair, type Repairs } from './disruptions/repair-plan.ts
 import { planRestartOfAll } from './disruptions/restart-all.ts';
 import { gated, type Restart } from './disruptions/restart.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
-import type { RolloutStates } from './disruptions/rollout-state.ts';
+import type { RolloutState, RolloutStates } from './disruptions/rollout-state.ts';
 import { findStuck, planWithholding } from './withholding.ts';
 import { runChecks } from './findings/checks.ts';
 import { type Finding, isAccepted } from './findings/finding.ts';
@@ -64,7 +64,7 @@ export function plan(seen: Observed): Plan {
         ? new Map(pods.map((pod) => [pod, marksFor(observed, pod, rolloutStates.get(pod), owners.get(pod)?.workload)]))
         : undefined,
     webhook: planWebhook(observed),
-    outlooks: outlooksOf(observed, repairs),
+    outlooks: outlooksOf(observed, repairs, seen.rolloutStates),
     refusalOfAll: planRestartOfAll({ ...observed, rolloutStates: seen.rolloutStates }).blockers[0],
     restart: planRestart(observed, repairs),
   };
@@ -121,7 +121,7 @@ function planTakingBack(observed: Observed): Restart | undefined {
     : undefined;
 }
 
-function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlooks'] {
+function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: RolloutStates): Plan['outlooks'] {
   return new Map(
     observed.pods.flatMap((pod) => {
       const id = idOf(observed, pod);
@@ -129,15 +129,22 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const failure = failureOf(pod, nextImageIn(observed));
       const obstacles = blockersOf(observed, pod, 'Repair').filter((blocker) => !blocker.isPassing);
       const refusals = steady(blockersOf(observed, pod, 'Request'));
-      const rehearsal = rehearsalOf(observed, pod);
-      const lacksStorageAccess =
-        (rehearsal?.restore === 'Template' && !mayReadStorage(pod, rehearsal.next)) || undefined;
+      const lacksStorageAccess = hasUnfitTemplate(observed, pod, states.get(pod)) || undefined;
       const layout = layoutOf(pod, observed.identities);
       const hasPodVolume = layout.ok && layout.value.volume !== undefined;
       const outlook = { obstacles, refusals, backoff, failure, lacksStorageAccess, hasPodVolume };
       return id === undefined ? [] : [[id, { ...outlook, pod: pod.metadata.name }] as const];
     }),
   );
+}
+
+/** Whether the next pod gets `restore` from a template, and a rescue cannot use that container to read remote storage. */
+function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
+  const rehearsal = rehearsalOf(observed, pod);
+  if (rehearsal?.restore !== 'Template') return false;
+  // A current pod comes back as it is. It shows more than its template, such as an image that a webhook has pointed at a mirror.
+  const next = state === 'Current' || state === 'Unproven' ? pod : rehearsal.next;
+  return !mayReadStorage(pod, next, observed.pods, observed.operator?.image);
 }
 
 /**

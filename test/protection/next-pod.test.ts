@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { STORAGE_VARIABLE } from '../../src/api/roster.ts';
 import { KubeApiError } from '../../src/kube/api-error.ts';
 import { NOTHING_YET, type Observed } from '../../src/protection/observe.ts';
 import { plan } from '../../src/protection/plan.ts';
@@ -335,4 +336,41 @@ test.each([
 ])('a container without a bucket from the %s keeps rescues from counting on the next one: %s', (restore, lacks) => {
   const { outlooks } = planned(threePods(restoring(RAN)), { rehearsed: { restore, next: pod(1, restoring(RAN)) } });
   expect(outlooks.get(1)!.lacksStorageAccess).toBe(lacks);
+});
+
+describe('a restore container from the template reads remote storage only if it is proven to compare WAL', () => {
+  const MIRRORED = 'mirror/operator:0.3';
+  const env = [{ name: STORAGE_VARIABLE, value: "{local_path='/wal'}" }];
+  const withRestore = (id: number, image: string, revision?: number) => {
+    const message = JSON.stringify({ restored: 0, bytes: 0, revision });
+    const ran = revision === undefined ? {} : restoring({ terminated: { exitCode: 0, message } });
+    return pod(id, { ...ran, spec: { initContainers: [{ ...RESTORE, image, env }] } });
+  };
+  const mayRead = (pods: Pod[], template: string, state: string) => {
+    const rehearsed = { restore: 'Template', next: withRestore(1, template) };
+    const observed = { rolloutStates: new Map([[pods[0], state]]), guard: 'Missing' };
+    return planned(pods, { rehearsed, observed }).outlooks.get(1)!.lacksStorageAccess === undefined;
+  };
+
+  test.each([
+    ['an old container', 'old', 2, 'old', 'Current', false],
+    ['an old container from a mirror', MIRRORED, 2, 'old', 'Current', false],
+    ['an old container that another old one replaces', 'older', 1, 'old', 'OnDelete', false],
+    ['an old container that a partition keeps', 'old', 2, IMAGE, 'Current', false],
+    ['an old container that may come back in a rollout', 'old', 2, IMAGE, 'Outdated', false],
+    ['a template that was rolled back', IMAGE, 3, 'old', 'Outdated', false],
+    ['an unknown image that has not reported', 'other', undefined, 'other', 'Current', false],
+    ["an old container under the tag of the operator's image", IMAGE, 2, IMAGE, 'Current', false],
+    ["the operator's image that has not reported", IMAGE, undefined, IMAGE, 'Current', true],
+    ['a current container from a mirror', MIRRORED, 3, 'other', 'Current', true],
+    ['a young container from a mirror', MIRRORED, 3, 'other', 'Unproven', true],
+    ['a current container whose image stays', 'other', 3, 'other', 'Outdated', true],
+    ["a current container that gets the operator's image", 'other', 3, IMAGE, 'Outdated', true],
+  ])('%s', (_, image, revision, template, state, expected) => {
+    expect(mayRead([withRestore(1, image, revision)], template, state)).toBe(expected);
+  });
+
+  test('the report of another pod with the same image is proof', () => {
+    expect(mayRead([withRestore(1, 'other'), withRestore(2, 'other', 3)], 'other', 'Current')).toBe(true);
+  });
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { patchCommands } from '../../src/protection/check/patches.ts';
 import type { Container } from '../../src/protection/pods/pod.ts';
 import { injectionFor } from '../../src/protection/pods/restore-container.ts';
-import { hasStorageAccess, mayReadStorage, storageAccessOf } from '../../src/protection/pods/storage-access.ts';
+import { hasStorageAccess, storageAccessOf } from '../../src/protection/pods/storage-access.ts';
 import { pod, viewOf } from '../support/protection/views.ts';
 
 const TABLE = "{bucket_name='wal', bucket_region='eu'}";
@@ -84,23 +84,6 @@ test.each([
   jsonPatch.applyPatch(set, JSON.parse(/'(.*)'$/.exec(command!)![1]!.replaceAll("'\\''", "'")));
   expect(template.spec.initContainers).toEqual([injected(safekeeper(USED))]);
   expect([hasStorageAccess(template), await patchCommands(patching as never)]).toEqual([true, []]);
-});
-
-test('a container that does not compare remote WAL reads no bucket for a rescue, until its image changes', () => {
-  const container = { command: ['sh', '-c', USED] };
-  const podWith = (revision: number, image = 'operator:1') => {
-    const message = JSON.stringify({ restored: 0, bytes: 0, revision });
-    const ran = pod(1, { container, spec: { initContainers: [{ ...injected(container), image }] } });
-    const status = { name: ran.spec.initContainers[0].name, state: { terminated: { exitCode: 0, message } } };
-    return { ...ran, status: { ...ran.status, initContainerStatuses: [status] } };
-  };
-  const [old, current] = [podWith(2), podWith(3)];
-  const answers = [
-    mayReadStorage(old, old),
-    mayReadStorage(current, current),
-    mayReadStorage(old, podWith(2, 'operator:2')),
-  ];
-  expect(answers).toEqual([false, true, true]);
 });
 
 function injected(container: Partial<Container>) {

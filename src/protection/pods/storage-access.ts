@@ -195,10 +195,18 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether the `restore` container of `next`, the pod that will replace `pod`, may look for WAL in remote storage. An earlier revision
- * would give the pageserver that WAL without proof. The running pod's report shows the revision, unless the image changes.
+ * Whether the pod that replaces `pod` may look for WAL in remote storage, if `next` is what its template describes. An earlier revision of
+ * `restore` would give the pageserver that WAL without proof, and before the operator could intervene. So the revision has to be proven
+ * before the restart. It has to be proven for `pod` too, because a StatefulSet may create a pod again from its old template.
  */
-export function mayReadStorage(pod: Pod, next: Pod): boolean {
-  const report = findRestore(next)?.image === findRestore(pod)?.image ? restoreReport(pod) : undefined;
-  return hasStorageAccess(next) && (report === undefined || (report.revision ?? 0) >= COMPARING_REVISION);
+export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
+  const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;
+  const isProven = (image: string) =>
+    image === operatorImage || pods.some((each) => findRestore(each)?.image === image && hasReported(each));
+  const compares = (each: Pod) => {
+    if (restoreReport(each) !== undefined) return hasReported(each);
+    const image = findRestore(each)?.image;
+    return image === undefined || isProven(image);
+  };
+  return hasStorageAccess(next) && compares(pod) && compares(next);
 }
