@@ -1,3 +1,4 @@
+import { Failure } from '../base/failure.ts';
 import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
 import { type History, isAtStart } from '../domain/history/history.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
@@ -15,7 +16,8 @@ const RECORDS_MAX = 250_000;
 
 /**
  * Whether the uploaded WAL from `startLsn` to `endLsn` is proven to have the pageserver's last commit. Also true if the
- * pageserver has no commit. False if the seed does not say, as in a status from which outdated CRDs have dropped that field.
+ * pageserver has no commit. Throws if the seed does not say, because the operator would take a false for "no WAL was found". An operator of
+ * 0.3.0 or earlier never says it, and outdated CRDs drop the field from the status.
  */
 export async function hasPageserverCommit(
   objects: UploadedObjects,
@@ -23,7 +25,12 @@ export async function hasPageserverCommit(
   seed: Pick<Seed, 'lsn' | 'lastCommitUs'>,
   history: History | undefined,
 ): Promise<boolean> {
-  if (seed.lastCommitUs === undefined || seed.lastCommitUs === NO_COMMIT) return seed.lastCommitUs === NO_COMMIT;
+  if (seed.lastCommitUs === undefined)
+    throw new Failure(
+      'LastCommitUnknown',
+      "Remote storage has later WAL, but the operator has not named the pageserver's last commit, with which that WAL must be compared. Update the operator and its CRDs",
+    );
+  if (seed.lastCommitUs === NO_COMMIT) return true;
   // Keep the previous piece of WAL cached as the search goes backwards, because a record's header may span two pieces.
   const pieces = new Map<bigint, Promise<Uint8Array>>();
   const readByte = async (position: Lsn) => {

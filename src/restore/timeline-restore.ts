@@ -186,6 +186,10 @@ export class TimelineRestore implements AsyncDisposable {
     signal: AbortSignal,
   ): Promise<TimelineOutcome> {
     const { map, own, claimDirectory, findRemoteTail, probes } = this.context;
+    if (seed.isProbe === true && findRemoteTail === undefined) {
+      const message = 'The restore container has no access to remote storage.';
+      return { kind: 'Failed', reason: REMOTE_WAL_UNREADABLE, message };
+    }
     using _permit = seed.isProbe === true ? await probes.acquire(signal) : undefined;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     let tail: RemoteTail | undefined;

@@ -122,7 +122,6 @@ test("WAL is taken only if it has the pageserver's last commit, also from an ear
   const [same, other] = [{ lastCommitUs: COMMIT_US }, { lastCommitUs: COMMIT_US + 1n }];
   upload(1, 5, 20);
   expect([await taken(same), await taken(other)]).toEqual([20, undefined]);
-  expect(await taken({ lastCommitUs: undefined })).toBeUndefined();
   upload(2, 5, 50);
   expect(await taken({ ...same, lsn: end(40) })).toBeUndefined();
   uploadWhole();
@@ -189,7 +188,7 @@ test('one that was written since the last rescue is taken', async () => {
   expect(await taken({}, { rescue: 'a' })).toBe(20);
 });
 
-async function restoreWith(data: string, seed: Seed, storage: string) {
+async function restoreWith(data: string, seed: Seed, storage: string | undefined) {
   await using first = await startPeer(1, []);
   await using second = await startPeer(2, []);
   const positions = () => ({ baseline: RECORD, replicas: new Map() });
@@ -200,7 +199,7 @@ async function restoreWith(data: string, seed: Seed, storage: string) {
     repair: [ID],
     onPartial: 'wait',
     isManaged: true,
-    findRemoteTail: storageAt(storage),
+    findRemoteTail: storage === undefined ? undefined : storageAt(storage),
     onFailure: (each: RestoreFailure | undefined) => (failure = each),
   } as never);
   return { files: filesOf(data, FIRST), failure };
@@ -237,6 +236,25 @@ test('storage that fails gets no seed planted and is reported, and no other seed
   });
   const plain = await restoreWith(data.path, { ...SEED, isProbe: undefined }, missing);
   expect([[...plain.files.keys()], plain.failure]).toEqual([['safekeeper.control'], undefined]);
+});
+
+test("a probe that lacks the pageserver's last commit fails if remote storage has later WAL", async () => {
+  const seed = { ...SEED, lastCommitUs: undefined };
+  upload(1, 3, 5);
+  expect(await taken(seed)).toBeUndefined();
+  upload(2, 5, 20);
+  using data = temporaryData();
+  const { files, failure } = await restoreWith(data.path, seed, remote.path);
+  expect(files.has('safekeeper.control')).toBe(false);
+  expect(failure).toMatchObject({ reason: 'RemoteWalUnreadable', message: expect.stringMatching(/its CRDs\.$/) });
+  uploadWhole();
+  await expect(taken(seed)).rejects.toThrow('CRDs');
+});
+
+test('a probe fails in a container without access to remote storage', async () => {
+  using data = temporaryData();
+  const { files, failure } = await restoreWith(data.path, SEED, undefined);
+  expect([files.has('safekeeper.control'), failure?.reason]).toEqual([false, 'RemoteWalUnreadable']);
 });
 
 test("the safekeeper's credentials get their names back only when a rescue asks", async () => {
