@@ -1,4 +1,4 @@
-import type { RescueEntry } from '../../../api/rescue.ts';
+import { earlierPlanOf, type RescueEntry } from '../../../api/rescue.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
@@ -43,9 +43,7 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   const known = record.branches;
   const cutLsn = findCut(observed, acted, before);
   if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
-  // Ignore the lost branches of a plan that was made while two histories were in conflict. Such a plan lists the branches of both
-  // histories, so it does not show which ones are lost.
-  const planned = before?.conflict === undefined ? (observed.status.rescue?.lostBranches ?? []) : [];
+  const planned = isFromConflict(observed, before) ? [] : (observed.status.rescue?.lostBranches ?? []);
   const extend = (facts: BranchFacts) => {
     const rescued = withResult(observed, facts, acted.rescuing?.entry);
     return withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn), planned);
@@ -53,6 +51,28 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   let facts = extend(known);
   if (facts.lost.size >= LOST_BRANCHES_MAX) facts = extend(withoutDeleted(known, (id) => isDeleted(observed, id)));
   if (facts !== known) learnBranchFacts(observed, record, facts);
+}
+
+/**
+ * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories, so it does not
+ * show which ones are lost. The status counts too, because it keeps that plan until a write succeeds.
+ */
+function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
+  return (before?.conflict ?? status.baseline?.conflict) !== undefined;
+}
+
+/**
+ * Once a conflict has ended, takes the branches that are not known to be lost out of the stored plan. The plan may stay in the status, or
+ * pass its branches on to the next plan, and nothing would then show that they were listed during the conflict.
+ */
+export function withoutBranchesOfConflict(observed: Observed, { planned }: Acted): Observed {
+  const { status, record } = observed;
+  const hasEnded = isFromConflict(observed, record.positions.baseline) && planned.baseline?.conflict === undefined;
+  const earlier = hasEnded ? earlierPlanOf(status.rescue) : undefined;
+  if (earlier === undefined || status.rescue === undefined) return observed;
+  const lost = earlier.lostBranches.filter((id) => record.branches.lost.has(id));
+  const rescue = { ...status.rescue, lostBranches: lost.length === 0 ? undefined : lost };
+  return { ...observed, status: { ...status, rescue } };
 }
 
 /**

@@ -29,6 +29,7 @@ import {
   READING_AGE_MAX_MS,
   readPageserver,
 } from './input.ts';
+import { withoutBranchesOfConflict } from './lost-branches.ts';
 import { voidOldHorizons } from './old-horizons.ts';
 import { findTimes } from './times.ts';
 import { type Change, perform } from './perform.ts';
@@ -88,7 +89,8 @@ export class Rescuer {
    * If the timeline needs a rescue, adds the rescue's plan to the result of the ordinary recovery plan. Begins the
    * rescue once it is decided.
    */
-  async offer(observed: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
+  async offer(stored: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
+    const observed = withoutBranchesOfConflict(stored, acted);
     const { cluster, rescue, status, record } = observed;
     const { members } = acted.planned;
     if (isUnderWay(rescue)) return { ...acted, rescuing: { entry: withoutObstacle(status.rescue), stage: 'Running' } };
