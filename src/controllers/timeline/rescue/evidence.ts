@@ -158,7 +158,7 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 /**
  * Leaves the WAL in remote storage out of the plan if it is not proven to continue the pageserver's, because the rescue would not use it.
  * The proof compares the last commit before the pageserver's position, so it needs a replica that begins before that position. Without such
- * a replica the WAL stays in the plan, and is compared during the rescue.
+ * a replica, or if the comparison cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -169,9 +169,14 @@ async function withoutUnproven(
 ) {
   if (isUnderWay(observed.rescue) || status.timelineStartLsn >= position) return { remoteLsn: endLsn };
   const wal = { id, startLsn: status.timelineStartLsn, endLsn, segmentBytes: status.walSegmentSize };
-  return (await compareRemoteWal(observed, wal, position, signal)) === 'Yes'
-    ? { remoteLsn: endLsn }
-    : { remoteLsn: INVALID_LSN, unusedRemoteLsn: endLsn };
+  try {
+    if ((await compareRemoteWal(observed, wal, position, signal)) !== 'Yes')
+      return { remoteLsn: INVALID_LSN, unusedRemoteLsn: endLsn };
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+  }
+  return { remoteLsn: endLsn };
 }
 
 /**
