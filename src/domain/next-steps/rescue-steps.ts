@@ -53,7 +53,7 @@ interface Causes {
    * the annotation that resumes it.
    */
   Tombstone: { readonly id: SafekeeperId; readonly restart: PodRestart | undefined; readonly goOn: Order | undefined };
-  /** `failure` is undefined if `restore` has no access to remote storage. */
+  /** `failure` is undefined if `restore` has not tried, because it is outdated or has no access to remote storage. */
   StorageUnread: { readonly id: SafekeeperId; readonly failure: string | undefined; readonly skip: Order };
   UnclearAnnotation: { readonly rescue: string };
   /** A request has failed. The rescue sends it again by itself. */
@@ -142,10 +142,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   DirectoryInTheWay: moveDirectory,
   Tombstone: clearTombstone,
-  StorageUnread: ({ id, failure = 'Its restore container has no access to remote storage.', skip }) => ({
-    problem: `Safekeeper ${id} cannot look for partial segments in remote storage. Correct that, or use the command to give up the commits in those segments. ${failure}`,
-    action: { kind: 'AnnotateTimeline', ...skip },
-  }),
+  StorageUnread: readStorage,
   UnclearAnnotation: ({ rescue }) => ({
     problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set it to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
     action: { kind: 'CancelRescue' },
@@ -161,6 +158,19 @@ function goOnInBranch(why: string, branch: Action): RescueObstacle {
   return {
     problem: `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`,
     action: branch,
+  };
+}
+
+function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObstacle {
+  const cannot = `Safekeeper ${id} cannot look for partial segments in remote storage.`;
+  if (failure === undefined)
+    return {
+      problem: `${cannot} That needs a restore container that is up to date, and has access to that storage. The command says how to get one. To give up the commits in those segments instead, set the timeline's annotation ${skip.key} to "${skip.value}".`,
+      action: { kind: 'Check' },
+    };
+  return {
+    problem: `${cannot} Correct that, or use the command to give up the commits in those segments. ${failure}`,
+    action: { kind: 'AnnotateTimeline', ...skip },
   };
 }
 
@@ -181,7 +191,7 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
     ids.length === 1
       ? ''
       : 'Handle one safekeeper at a time, and start no compute on the timeline until they have their copies. ',
-    'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew',
+    'Stop the safekeeper, run the command in its data directory, and start it again. Leave restore out of that start, because restore would seal the replica anew',
     mayInjectRestore ? '. Or set spec.protection.injectRestore' : '',
     '. The rescue then goes on.',
   ];

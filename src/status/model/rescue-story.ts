@@ -1,7 +1,7 @@
 import type { RescueEntry } from '../../api/rescue.ts';
 import { countOf } from '../../base/text.ts';
 import { rescueOf } from '../../api/stored-rescue.ts';
-import { INVALID_LSN, parseLsn } from '../../domain/lsn.ts';
+import { formatLsn, INVALID_LSN, type Lsn, minLsn, parseLsn } from '../../domain/lsn.ts';
 import { mayCancel } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
@@ -115,10 +115,11 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   const others =
     survivor === undefined && remoteLsn === undefined ? 'remote storage or a running compute' : 'a running compute';
   const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
+  const remoteEndLsn = endOfRemoteCommits(entry);
   const texts = [
     walLostBytes > 0 && `committed WAL as listed${unless}`,
-    countsOnRemoteWal(entry) &&
-      `the commits from ${entry.lsn} to ${entry.committedLsn} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
+    remoteEndLsn !== undefined &&
+      `the commits from ${entry.lsn} to ${formatLsn(remoteEndLsn)} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
     lostBranches !== undefined && 'the listed branches, which begin in that WAL',
     foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
     hasForgotten(entry) &&
@@ -127,10 +128,13 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   return texts.some((text) => text !== false) ? texts : ['no commit that the operator or the pageserver has seen'];
 }
 
-/** Whether the plan keeps known commits only through remote WAL. The rescue may find no proof for that WAL, and then leaves it out. */
-function countsOnRemoteWal({ phase, lsn, committedLsn, remoteLsn = '0/0' }: RescueEntry): boolean {
-  const keptLsn = parseLsn(lsn) ?? INVALID_LSN;
-  return phase === 'Planned' && [committedLsn, remoteLsn].every((each) => (parseLsn(each) ?? INVALID_LSN) > keptLsn);
+/**
+ * The end of the known commits that the plan keeps only through remote WAL, if there are any. The rescue may find no proof for that WAL,
+ * and then leaves it out.
+ */
+function endOfRemoteCommits({ phase, lsn, committedLsn, remoteLsn = '0/0' }: RescueEntry): Lsn | undefined {
+  const endLsn = minLsn(parseLsn(committedLsn) ?? INVALID_LSN, parseLsn(remoteLsn) ?? INVALID_LSN);
+  return phase === 'Planned' && endLsn > (parseLsn(lsn) ?? INVALID_LSN) ? endLsn : undefined;
 }
 
 function whatIsUnknown(entry: RescueEntry) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { RepairOutlooks } from '../../../src/controllers/state/repair-outlooks.ts';
-import { inTheWay, refused, tombstone } from '../../../src/controllers/timeline/rescue/causes.ts';
+import { inTheWay, refused, tombstone, unreadStorage } from '../../../src/controllers/timeline/rescue/causes.ts';
 import type { Observed } from '../../../src/controllers/timeline/steps.ts';
 import type { SafekeeperId } from '../../../src/domain/ids.ts';
 import { stepOfRescue } from '../../../src/domain/next-steps/rescue-steps.ts';
@@ -83,4 +83,14 @@ test.each([
   const observed = { ...observedWith(), rescue: { phase: 'Copying' } } as Observed;
   const cause = inTheWay(observed, { replicas, managed: [] } as unknown as RescueInput, ID);
   expect(stepOfRescue(cause).problem).toContain(words);
+});
+
+test('a container that cannot look for partial segments is corrected first, and giving them up comes second', () => {
+  const obstacle = unreadStorage({} as RescueInput, { id: 'abc' } as never, { kind: 'CannotProbe', id: ID })!;
+  expect(stepOfRescue(obstacle)).toEqual({
+    problem: expect.stringMatching(/up to date.*give up.*safekeeper\.dev\/rescue to "abc skip-partial-segments"/),
+    action: { kind: 'Check' },
+  });
+  const failed = { ...obstacle, failure: 'The bucket is gone.' };
+  expect(stepOfRescue(failed).action).toMatchObject({ value: 'abc skip-partial-segments' });
 });

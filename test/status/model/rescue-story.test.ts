@@ -56,5 +56,6 @@ test('the plan names the pods that restart, and how long it can be cancelled', (
 test('a plan that counts on remote WAL says what is lost if that WAL cannot be proven', () => {
   const remoteLsn = '0/1000000';
   expect(told({ remoteLsn, committedLsn: '0/900' })['Lost']).toContain('the commits from 0/100 to 0/900');
+  expect(told({ remoteLsn, committedLsn: '0/2000000' })['Lost']).toContain('the commits from 0/100 to 0/1000000');
   expect(told({ remoteLsn })['Lost']).toMatch(/^no commit/);
 });
