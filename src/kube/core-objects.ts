@@ -45,7 +45,7 @@ export function isUnready({ status }: Pod): boolean {
  * conditions from which the kubelet had derived it. The pod's containers may still run and serve.
  */
 export function isUnreported(pod: Pod): boolean {
-  const holds = (type: string) => pod.status?.conditions?.some((each) => each.type === type && each.status === 'True');
+  const holds = (type: string) => pod.status?.conditions?.find((each) => each.type === type)?.status === 'True';
   const gates = pod.spec.readinessGates?.map(({ conditionType }) => conditionType) ?? [];
   return !isReady(pod) && ['ContainersReady', ...gates].every(holds);
 }

@@ -83,8 +83,7 @@ export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Adv
       ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'
       : `So stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause during the next step.`;
   return {
-    text:
-      `${why} ${first} ` + `On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
+    text: `${why} ${first} On safekeeper ${id}, ${inPlace('move the directory while only its container is stopped')}`,
   };
 }
 
