@@ -7,7 +7,7 @@ import { isUnmanaged, type PodRestart } from '../../domain/next-steps/restart.ts
 import * as table from '../../domain/next-steps/timeline-steps.ts';
 import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
-import { isWitness } from '../../domain/replicas/replica-state.ts';
+import { isUnheard, isWitness } from '../../domain/replicas/replica-state.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { liftAndAnnotate } from '../access/discovery/lift-seals.ts';
 import { findLastResort } from './rescue/last-resort.ts';
@@ -70,6 +70,7 @@ export function factsOf(context: ReconcileContext, judged: Judged): Facts {
       }),
     replacedMajority: replacedMajority(context),
     witnesses: planned.replicas.filter(isWitness).map(({ id }) => id),
+    unheard: planned.replicas.filter(isUnheard).map(({ id }) => id),
     lastResort: findLastResort(context, judged),
   };
 }
@@ -100,7 +101,8 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
   return Math.abs(clock.wallTimeMs() - Date.parse(lastTransitionTime)) >= PATIENCE_MS;
 }
 
-function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
+/** The members in `spec.replace`, if the timeline has generations and no majority without them. */
+export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;
   const gone = members.filter((id) => cluster.spec.replace.has(id));
   return isConfigured && gone.length > 0 && 2 * gone.length >= members.length ? gone : undefined;

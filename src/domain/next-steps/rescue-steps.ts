@@ -3,6 +3,7 @@ import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { namePageserver } from './late-rescue.ts';
 import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod } from './restart.ts';
+import { undoReplacements } from './timeline-steps.ts';
 
 // For each cause that stops a rescue, what a person should do.
 
@@ -24,7 +25,7 @@ interface Causes {
   PageserverNotNamed: { readonly hasController: boolean };
   PageserverUnreachable: { readonly problem: string | undefined };
   NotOnPageserver: { readonly unarchive: Action };
-  TooFewSafekeepers: object;
+  TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
   /** At `url` the storage controller names the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
   WalBehindGap: { readonly branch: Action };
@@ -85,10 +86,16 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     problem: 'The pageserver does not list this timeline. If it was not deleted, it is archived.',
     action: unarchive,
   }),
-  TooFewSafekeepers: () => ({
-    problem: "Fewer than a majority of the timeline's safekeepers are running. Start them, if need be on empty disks.",
-    action: { kind: 'ListPods' },
-  }),
+  TooFewSafekeepers: ({ replacedMajority }) => {
+    const { text, note } =
+      replacedMajority === undefined
+        ? { text: 'Start them, if need be on empty disks', note: undefined }
+        : undoReplacements(replacedMajority);
+    return {
+      problem: `Fewer than a majority of the timeline's safekeepers are running. ${text}.${note === undefined ? '' : ` ${note}`}`,
+      action: { kind: 'ListPods' },
+    };
+  },
   ConfigurationUnknown: ({ url }) => ({
     problem:
       "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members that the timeline had.",

@@ -59,6 +59,8 @@ export interface TimelineTrouble {
   /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   readonly witnesses?: readonly SafekeeperId[];
+  /** Members that give no usable response. */
+  readonly unheard?: readonly SafekeeperId[];
   /** The way out if the timeline's rescue is stalled and may be given up. */
   readonly lastResort?: LastResort | undefined;
 }
@@ -88,6 +90,9 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
+  // Neither a repair nor a rescue of the remaining replicas can begin without a majority, so this row comes before them.
+  UndoReplacements: (trouble) =>
+    trouble.replacedMajority !== undefined && waitsForReplaced(trouble) && undoReplacements(trouble.replacedMajority),
   LiftSealInPlace: ({ reason, restart }) =>
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
@@ -123,8 +128,6 @@ const ROWS = {
   Rescue: ({ cause, hasObject, isRescuable }) =>
     isLostQuorum(cause) && adviseOnLoss(cause, hasObject && isRescuable === true),
   WorkByHand: ({ cause }) => byHand(cause),
-  UndoReplacements: ({ stalled, replacedMajority }) =>
-    stalled === 'ReplicaUnreachable' && replacedMajority !== undefined && undoReplacements(replacedMajority),
   DeleteObject: ({ remedy }) =>
     remedy === 'DeleteObject' && {
       text: 'No timeline is deleted when you delete this object',
@@ -211,7 +214,21 @@ function readLog({ restart, cause }: TimelineTrouble, text: string, container?: 
   return { text, action: pod === undefined ? undefined : { kind: 'Logs', pod, container }, note: byHand(cause)?.note };
 }
 
-function undoReplacements(gone: readonly SafekeeperId[]): Advice {
+/** The reasons of a timeline that needs a copy from other members, or a rescue. */
+const NEED_MAJORITY: ReadonlySet<Reason> = new Set([
+  'ReplicaHollow',
+  'ReplicaDamaged',
+  'ReplicaCorrupt',
+  'ReplicaSealed',
+  'QuorumLost',
+] as const);
+
+function waitsForReplaced({ reason, stalled, replacedMajority = [], unheard = [] }: TimelineTrouble): boolean {
+  if (stalled === 'ReplicaUnreachable') return true;
+  return NEED_MAJORITY.has(reason) && replacedMajority.every((id) => unheard.includes(id));
+}
+
+export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
   return {
     text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
     note: 'Where a disk is gone for good, an empty one will do. Commits that only the lost disk had are lost, and a rescue follows.',

@@ -116,3 +116,20 @@ test.each<[string, (each: Case) => unknown, (each: Case) => unknown]>([
   expect(cases.length).toBeGreaterThan(0);
   expect(cases.find((each) => !holds(each))).toBeUndefined();
 });
+
+test.each<Partial<TimelineTrouble>>([
+  { reason: 'ReplicaHollow', cause: { kind: 'DisksLost' } },
+  { reason: 'ReplicaDamaged', cause: { kind: 'RepairLacksWitnesses', id } },
+  { reason: 'ReplicaCorrupt', repair: { kind: 'RestartBlocked', id, obstacle: NEEDED }, restart: HELD },
+])('a replaced majority has to run again before the last replica can be mended: $reason', (own) => {
+  const trouble = { hasObject: true, replacedMajority: ids(1, 2), ...own } as TimelineTrouble;
+  expect(nextStepOf({ ...trouble, unheard: ids(1, 2) }).row).toBe('UndoReplacements');
+  // While one of them responds, a majority is there.
+  expect(nextStepOf({ ...trouble, unheard: ids(1) }).row).not.toBe('UndoReplacements');
+});
+
+test('a deleted timeline does not need its replaced members', () => {
+  const away = { replacedMajority: ids(1, 2), unheard: ids(1, 2) };
+  const { row } = nextStepOf({ reason: 'TimelineDeleted', remedy: 'DeleteObject', hasObject: true, ...away });
+  expect(row).toBe('DeleteObject');
+});

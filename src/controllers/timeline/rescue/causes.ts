@@ -11,7 +11,7 @@ import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
-import { podRestartOf, setRecovery } from '../advise.ts';
+import { podRestartOf, replacedMajority, setRecovery } from '../advise.ts';
 import type { Observed } from '../steps.ts';
 import { createBranch, toPageserver } from './last-resort.ts';
 
@@ -61,6 +61,7 @@ function causeOfRefusal(
     case 'PodNotRestartable':
       return { kind, id, stranding: id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id) };
     case 'TooFewSafekeepers':
+      return { kind, replacedMajority: replacedMajority(observed) };
     case 'BranchPointLost':
       return { kind };
   }
