@@ -4,8 +4,8 @@ import type { FenceEntry, HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus 
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
-import type { Membership } from '../../domain/membership.ts';
-import type { Observation, ProcessStart, Reading } from '../../domain/observation.ts';
+import type { RescueInput } from '../../domain/rescue/rescue-plan.ts';
+import type { Observation, Placement, ProcessStart, Reading } from '../../domain/observation.ts';
 import type { Fence } from '../../domain/recovery/fence.ts';
 import type { FailedAttempts } from '../../domain/recovery/plan.ts';
 import { answeredSince, EMPTY_MEMORY, remember } from '../../domain/recovery/recovery-memory.ts';
@@ -22,6 +22,12 @@ export interface FailedRecovery extends FailedAttempts {
   readonly entry: RecoveryEntry;
 }
 
+/** What a rescue has found out about the configuration for its new replicas. */
+export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'movedTo'> {
+  /** See `MemberSources.placement`. */
+  readonly placement?: Placement | undefined;
+}
+
 interface KnownPlacement {
   /**
    * The generation and the members that the replicas reported when the storage controller was asked. The controller's response is reused as
@@ -30,7 +36,7 @@ interface KnownPlacement {
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
   readonly atMs: number;
-  readonly membership: Membership;
+  readonly answer: MembershipAnswer;
 }
 
 /**

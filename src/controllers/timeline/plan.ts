@@ -42,7 +42,7 @@ export function plan(observed: Observed): Decision {
   return { input, planned, actions: planActions(input, planned, movesFor(observed, planned)) };
 }
 
-export function memberSources({ cluster, record, spec }: ReconcileContext): MemberSources {
+export function memberSources({ cluster, record, tracking, spec }: ReconcileContext): MemberSources {
   const { timelines, safekeepers, inventory } = cluster;
   const { members, membersWhenWhole, holders, deletedOn, replaced, hasMoved, isConfigured } = record.memberFacts;
   return {
@@ -50,6 +50,7 @@ export function memberSources({ cluster, record, spec }: ReconcileContext): Memb
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
+    placement: tracking.placement?.answer.placement,
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
     // Do not wait for the list of a safekeeper that had no timelines according to the last status.

@@ -1,5 +1,6 @@
 import type { SafekeeperId } from '../ids.ts';
 import type { Membership } from '../membership.ts';
+import type { Placement } from '../observation.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import type { Replacements } from './replacement.ts';
 
@@ -21,6 +22,8 @@ export interface MemberSources {
    * used even though replicas respond.
    */
   readonly isReseeded?: boolean;
+  /** The last finished configuration, if a rescue has asked the storage controller for it. It counts only while `isReseeded`. */
+  readonly placement?: Placement | undefined;
   /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
   readonly lastWhole?: readonly SafekeeperId[];
   /** Safekeepers that list the timeline, or have had it since it was last complete. */

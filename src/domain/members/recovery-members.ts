@@ -5,6 +5,11 @@ import { type Membership, NO_MEMBERSHIP } from '../membership.ts';
 import { answersOf, type Observation } from '../observation.ts';
 import { findTakenPlace, replaceMembers, type Replacements } from './replacement.ts';
 
+interface Configured {
+  readonly id: SafekeeperId;
+  readonly membership: Membership;
+}
+
 const NOBODY: Replacements = new Map();
 /**
  * Determines a timeline's members. The configuration with the highest generation is binding. Without a configuration,
@@ -14,6 +19,8 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
   const answered = answersOf(observation);
   const configured = answered.map(({ id, status }) => ({ id, membership: status.membership }));
   const generation = Math.max(0, ...configured.map(({ membership }) => membership.generation));
+  const placed = placedMembers(configured, generation, sources);
+  if (placed !== undefined) return withoutGeneration(observation, { ...sources, lastKnown: placed });
   if (generation > 0) {
     const deleted = [...observation.values()].flatMap(({ id, answer }) => (answer.kind === 'Deleted' ? [id] : []));
     return fromGeneration(configured, deleted, generation, sources);
@@ -29,8 +36,25 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
   return { ...resolution, members: { ...resolution.members, former: replaced.former } };
 }
 
+/**
+ * The storage controller's members, if a rescue has to create all replicas anew, and no replica has the controller's configuration. Old
+ * disks and the operator's memory may then name the members from before a migration. Undefined while a former member responds with its
+ * replica: the rescue would not replace that replica, and the pageserver could read its WAL in place of the new replicas' WAL.
+ */
+function placedMembers(
+  answered: readonly Configured[],
+  generation: number,
+  { placement, isReseeded }: MemberSources,
+): readonly SafekeeperId[] | undefined {
+  if (isReseeded !== true || placement === undefined || placement.generation <= generation) return undefined;
+  const { members } = placement;
+  const newest = answered.find(({ membership }) => membership.generation === generation)?.membership ?? NO_MEMBERSHIP;
+  const isOther = setKey(setsOf(newest)) !== setKey([members]);
+  return isOther && answered.every(({ id }) => members.includes(id)) ? members : undefined;
+}
+
 function fromGeneration(
-  answered: readonly { readonly id: SafekeeperId; readonly membership: Membership }[],
+  answered: readonly Configured[],
   deleted: readonly SafekeeperId[],
   generation: number,
   sources: MemberSources,

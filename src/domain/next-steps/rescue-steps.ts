@@ -28,6 +28,9 @@ interface Causes {
   TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
   /** At `url` the storage controller names the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
+  /** `members` are those that the storage controller names, here and in `MembersDiffer`. */
+  FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
+  MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
   ShardsDiffer: { readonly branch: Action };
   /** `failure` is why the rescue's last attempt to write the record has failed. */
@@ -100,6 +103,11 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     problem:
       "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members that the timeline had.",
     action: { kind: 'Get', url },
+  }),
+  FormerMemberInTheWay: setOldReplicaAside,
+  MembersDiffer: ({ members }) => ({
+    problem: `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}, but spec.members names others. Correct it.`,
+    action: { kind: 'SetTimeline', spec: { members: members.map(Number) } },
   }),
   WalBehindGap: ({ branch }) =>
     goOnInBranch(
@@ -203,6 +211,20 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
     '. The rescue then goes on.',
   ];
   return { problem: parts.join(''), action: { kind: 'Quarantine' } };
+}
+
+function setOldReplicaAside({ members, former }: Causes['FormerMemberInTheWay']): RescueObstacle {
+  const { id } = former;
+  const { text, action }: Advice = beforeStop([former], MOVE_IN_PLACE) ?? {
+    text: `Stop safekeeper ${id}, run the command in its data directory, and start it again`,
+    action: { kind: 'Quarantine' },
+  };
+  return {
+    problem:
+      `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}. Safekeeper ${id} is no longer a member, so a rescue cannot use its old replica. ` +
+      `That replica has to go to quarantine, and commits that the pageserver has not read from it are then lost to the rescue. ${text}.`,
+    action,
+  };
 }
 
 function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObstacle {

@@ -45,6 +45,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
   readonly isNextRecordCut?: boolean | undefined;
   /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
   readonly membership: Membership | undefined;
+  /** The members that the storage controller names, if it has finished a migration that `members` does not show. */
+  readonly movedTo?: readonly SafekeeperId[] | undefined;
   /** The `managed` members whose pod would not come back after a restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
   /** The `managed` members whose `restore` can list remote storage, and so finds partial segments. */

@@ -121,6 +121,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const isOverruled = input.baseline?.conflict !== undefined;
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
+  // An old disk has named former members, and no step may act on those.
+  if (rescue.way === 'Pageserver' && input.movedTo !== undefined)
+    return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
   const isUploading = rescue.phase === 'Uploading' || rescue.phase === 'Finalizing';
   return ancestry !== undefined && isUploading ? { kind: 'Wait', on: 'Ancestor' } : undefined;
 }

@@ -94,3 +94,10 @@ test('a container that cannot look for partial segments is corrected first, and 
   const failed = { ...obstacle, failure: 'The bucket is gone.' };
   expect(stepOfRescue(failed).action).toMatchObject({ value: 'abc skip-partial-segments' });
 });
+
+test('a rescue advises correcting spec.members if the storage controller has migrated the timeline', () => {
+  const observed = { ...observedWith(), spec: { members: [1n, ID, 3n] } } as unknown as Observed;
+  const input = { movedTo: [1n, ID, 4n] } as unknown as RescueInput;
+  const { action } = stepOfRescue(refused(observed, input, 'ConfigurationUnknown'));
+  expect(action).toEqual({ kind: 'SetTimeline', spec: { members: [1, 2, 4] } });
+});

@@ -126,3 +126,21 @@ test.each<[string, Partial<MemberSources>, RegExp]>([
   });
   expect(resolution).toMatchObject({ message: expect.stringMatching(message) });
 });
+
+test("a rescue with seeds takes the storage controller's members in place of those from before a migration", () => {
+  const placement = { generation: configuration(3, []).generation, members: ids(1, 2, 4), newMembers: undefined };
+  const membersOf = (holder: number | undefined, membership = configuration(1, [1, 2, 3]), isReseeded = true) => {
+    const replica = { kind: 'Status' as const, status: { ...statusOf(), membership } };
+    const observation = observe({ 1: LOST, 2: LOST, 3: LOST, ...(holder === undefined ? {} : { [holder]: replica }) });
+    const sources = { declared: undefined, cluster: ids(1, 2, 3, 4), lastKnown: ids(1, 2, 3), placement, isReseeded };
+    const resolution = resolveMembers(observation, sources);
+    return 'members' in resolution ? resolution.members.all : resolution.kind;
+  };
+  expect(membersOf(undefined)).toEqual(ids(1, 2, 4));
+  expect(membersOf(1)).toEqual(ids(1, 2, 4));
+  // The seeds would not replace a former member's replica.
+  expect(membersOf(3)).toEqual(ids(1, 2, 3));
+  // The controller's response is older than this replica's configuration.
+  expect(membersOf(1, configuration(5, [1, 2, 3]))).toEqual(ids(1, 2, 3));
+  expect(membersOf(1, undefined, false)).toEqual(ids(1, 2, 3));
+});

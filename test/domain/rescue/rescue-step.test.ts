@@ -270,3 +270,8 @@ describe('a compute that is elected on the seeds', () => {
     expect(withReplacedEnd(before, after).replacedEndLsn).toBeUndefined();
   });
 });
+
+test('a rescue with seeds takes no step while the storage controller names other members', () => {
+  expect(stepAt(ALL_LOST, {})?.kind).not.toBe('Refuse');
+  expect(stepAt(ALL_LOST, {}, { movedTo: [1n, 2n, 4n] })).toEqual({ kind: 'Refuse', refusal: 'ConfigurationUnknown' });
+});

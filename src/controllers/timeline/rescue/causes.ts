@@ -2,9 +2,11 @@ import { annotations } from '../../../api/names.ts';
 import { hasWal, relate } from '../../../domain/history/history.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { INVALID_LSN } from '../../../domain/lsn.ts';
+import { setKey } from '../../../domain/members/recovery-members.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { RescueCause } from '../../../domain/next-steps/rescue-steps.ts';
 import type { PodStop } from '../../../domain/next-steps/restart.ts';
+import { answersOf } from '../../../domain/observation.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
@@ -30,7 +32,7 @@ export function refused(observed: Observed, input: RescueInput, refusal: RescueR
 
 function causeOfRefusal(
   observed: Observed,
-  { pageserver, members, unrestartable: [id] = [] }: RescueInput,
+  { pageserver, members, movedTo, unrestartable: [id] = [] }: RescueInput,
   kind: RescueRefusal,
   failure: string | undefined,
 ): RescueCause {
@@ -48,6 +50,8 @@ function causeOfRefusal(
       return { kind, unarchive: toPageserver(observed, 'PUT', path, { state: 'Unarchived' }) };
     }
     case 'ConfigurationUnknown': {
+      const outdated = movedTo === undefined ? undefined : whyNotFollowed(observed, movedTo);
+      if (outdated !== undefined) return outdated;
       const origin = controller?.url ?? 'http://STORAGE-CONTROLLER:1234';
       return { kind, url: `${origin}/debug/v1/tenant/${tenantId}/timeline/${timelineId}/locate` };
     }
@@ -65,6 +69,15 @@ function causeOfRefusal(
     case 'BranchPointLost':
       return { kind };
   }
+}
+
+/** What keeps the rescue from going on with the storage controller's `members`. Undefined if the next reconcile does that. */
+function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): RescueCause | undefined {
+  const { spec, observation } = observed;
+  if (spec?.members !== undefined && setKey([spec.members]) !== setKey([members]))
+    return { kind: 'MembersDiffer', members };
+  const id = answersOf(observation).find((each) => !members.includes(each.id))?.id;
+  return id === undefined ? undefined : { kind: 'FormerMemberInTheWay', members, former: podStopOf(observed, id) };
 }
 
 /** The obstacle to report if a safekeeper has a seal or a replica that blocks the rescue, and that only a person can move away. */

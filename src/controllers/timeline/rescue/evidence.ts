@@ -1,9 +1,9 @@
 import { Failure } from '../../../base/failure.ts';
-import type { SafekeeperId, TimelineId } from '../../../domain/ids.ts';
+import { type SafekeeperId, sortedIds, type TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../../domain/lsn.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
-import { answersOf, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
+import { answersOf, type Placement, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/history/history.ts';
 import type { Holder } from '../../../domain/history/windows.ts';
@@ -15,6 +15,7 @@ import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
 import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
 import { readProcess } from '../../access/connection/safekeeper-handle.ts';
+import type { MembershipAnswer } from '../../state/tracking.ts';
 import { byteReaderOf } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
 import { compareRemoteWal } from './remote-commit.ts';
@@ -33,6 +34,8 @@ const TOMBSTONES_KNOWN_MS = 60_000;
  * migration, but not finish it.
  */
 const PLACEMENT_KNOWN_MS = 5 * 60_000;
+
+export const NO_ANSWER: MembershipAnswer = { membership: undefined };
 
 interface Tombstones {
   readonly atMs: number;
@@ -214,23 +217,26 @@ export async function findCutRecord(
 
 /**
  * The membership configuration for the replicas that a rescue creates (`RescueInput.membership`). It comes from the storage controller if
- * possible, otherwise from a replica, and otherwise from the baseline.
+ * possible, otherwise from a replica, and otherwise from the baseline. If the controller has migrated the timeline to other members, the
+ * result names those instead.
  */
 export async function findMembership(
   observed: Observed,
   members: Members,
   signal: AbortSignal,
-): Promise<Membership | undefined> {
-  const { record, tracking, clock } = observed;
+): Promise<MembershipAnswer> {
+  const { cluster, record, tracking, clock } = observed;
   const { baseline } = record.positions;
   const known = Math.max(members.membership.generation, baseline?.generation ?? 0) as Membership['generation'];
-  if (known === 0 && (baseline?.commitLsn ?? INVALID_LSN) !== INVALID_LSN) return NO_MEMBERSHIP;
+  if (known === 0 && (baseline?.commitLsn ?? INVALID_LSN) !== INVALID_LSN) return { membership: NO_MEMBERSHIP };
   const [askedFor, atMs] = [`${known} ${members.all.join()} ${record.memberFacts.isConfigured}`, clock.monotonicMs()];
   const last = tracking.placement;
-  if (last?.askedFor === askedFor && atMs - last.atMs < PLACEMENT_KNOWN_MS) return last.membership;
-  const membership = await askForMembership(observed, members, known, signal);
-  tracking.keepPlacement(membership === undefined ? undefined : { askedFor, atMs, membership });
-  return membership;
+  if (last?.askedFor === askedFor && atMs - last.atMs < PLACEMENT_KNOWN_MS) return last.answer;
+  const answer = await askForMembership(observed, members, known, signal);
+  tracking.keepPlacement(answer === undefined ? undefined : { askedFor, atMs, answer });
+  // The next reconcile may be able to plan with the controller's members (see `resolveMembers`).
+  if (answer?.movedTo !== undefined) cluster.enqueue(record, 'user');
+  return answer ?? NO_ANSWER;
 }
 
 async function askForMembership(
@@ -238,7 +244,7 @@ async function askForMembership(
   members: Members,
   known: Membership['generation'],
   signal: AbortSignal,
-): Promise<Membership | undefined> {
+): Promise<MembershipAnswer | undefined> {
   const url = cluster.spec.storageController?.url;
   const controller =
     url === undefined ? undefined : new StorageControllerClient({ http: cluster.connection.storageController, url });
@@ -246,9 +252,13 @@ async function askForMembership(
   if (placement === 'NoAnswer') return undefined;
   const placed =
     typeof placement === 'object' ? placement : { generation: known, members: members.all, newMembers: undefined };
-  if (placed.generation === 0) return record.memberFacts.isConfigured ? undefined : NO_MEMBERSHIP;
+  if (placed.generation === 0) return record.memberFacts.isConfigured ? undefined : { membership: NO_MEMBERSHIP };
   const isSame = placed.members.length === members.all.length && placed.members.every((id) => members.all.includes(id));
-  if (placed.newMembers !== undefined || !isSame) return undefined;
+  if (placed.newMembers !== undefined) return undefined;
+  const later =
+    placed === placement && record.memberFacts.isConfigured && isLater(placed, members, known) ? placed : undefined;
+  if (!isSame)
+    return later === undefined ? undefined : { ...NO_ANSWER, movedTo: sortedIds(later.members), placement: later };
   // If a member's address is not known, guess it. A wrong address does no harm, because computes identify members by their ids.
   const memberOf = async (id: SafekeeperId): Promise<Member> =>
     members.membership.members.find((member) => member.id === id) ??
@@ -257,5 +267,14 @@ async function askForMembership(
       host: URL.parse(cluster.safekeepers.get(id)?.peerUrl ?? '')?.hostname ?? `safekeeper-${id}`,
       pgPort: USUAL_PG_PORT,
     };
-  return { generation: placed.generation, members: await Promise.all(placed.members.map(memberOf)), newMembers: null };
+  const named = await Promise.all(placed.members.map(memberOf));
+  return { membership: { generation: placed.generation, members: named, newMembers: null }, placement: later };
+}
+
+/**
+ * Whether the storage controller's configuration is later than that of `members`. False if the controller lacks a configuration that a
+ * replica has had, as it does after its database was restored from a backup.
+ */
+function isLater({ generation }: Placement, members: Members, known: Membership['generation']): boolean {
+  return generation >= known && generation > members.membership.generation;
 }

@@ -14,7 +14,7 @@ import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import type { Decision, Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
-import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
+import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal, NO_ANSWER } from './evidence.ts';
 import { findPageserverCommit } from './remote-commit.ts';
 import { findSnapshots } from './snapshots.ts';
 
@@ -49,18 +49,17 @@ export async function gatherInput(
       : [];
   const mayPlant = pageserver.kind === 'Position' && rescue?.way !== 'Survivor';
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
-  const [remote, membership, hasLastingTombstones, emptyRecords, isNextRecordCut, pageserverCommit] = await Promise.all(
-    [
+  const [remote, { membership, movedTo }, hasLastingTombstones, emptyRecords, isNextRecordCut, pageserverCommit] =
+    await Promise.all([
       mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
-      mayPlant ? findMembership(observed, members, signal) : undefined,
+      mayPlant ? findMembership(observed, members, signal) : NO_ANSWER,
       mayPlant && mayExclude(observed, managed) ? findLastingTombstones(observed, members, signal) : undefined,
       isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
         ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
         : undefined,
       findCutRecord(observed, pageserver, unmovedMs, signal),
       commitForRestore(observed, signal),
-    ],
-  );
+    ]);
   const given = pendingAnnotation(observed);
   return {
     ...input,
@@ -76,6 +75,7 @@ export async function gatherInput(
     ...remote,
     pageserverCommit,
     membership,
+    movedTo,
     managed,
     unrestartable: managed.filter((id) => cluster.repairOutlooks.strandingOf(id) !== undefined),
     readers: findReaders(observed, managed, hasLastingTombstones),
