@@ -91,7 +91,8 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 
 /**
  * Where a log with the baseline's history would have diverged from a pageserver at `ingestedLsn`: at the last election
- * before that LSN. Undefined if there is no such election, or if the log has no commits after that LSN.
+ * before that LSN. The log's first election counts too, because a compute may have begun the timeline again while no operator was
+ * watching. Undefined if there is no such election, or if the log has no commits after that LSN.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -99,9 +100,6 @@ export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn:
   const { terms, endLsn } = historyOf(log, Infinity);
   const [last, earlier] = terms.filter((each) => each.lsn <= ingestedLsn).toReversed();
   if (last === undefined || last.lsn === ingestedLsn) return undefined;
-  // The start of the log's first term cannot be a fork, unless the timeline has begun again. In that case the log lacks
-  // the terms of the earlier history.
-  if (earlier === undefined && known.replacedBytes === undefined) return undefined;
   if (relate(known, log).kind === 'Other') return undefined;
   const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };
   return { lsn: last.lsn, own, other: { term: earlier?.term ?? INITIAL_TERM, lsn: ingestedLsn } };
