@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { deal, type Player } from './deal.ts';
 import { entryOf, parseEntries } from './entries.ts';
-import { KNOWN_SEEDS } from './known-seeds.ts';
 import { Thread } from './thread.ts';
 
 const ENTRIES = [1, 2, 3, 4, 5, 6].map(entryOf);
@@ -41,11 +40,12 @@ test.each([1, 2, 6])('%i players shrink the same failures, and give the same sum
 });
 
 test('second best and a known seed are printed, and fail nothing; that seed fails with any other fault', async () => {
-  const [seed, known] = [...KNOWN_SEEDS][0]!;
+  const [seed, known] = [7, 'a sound timeline is retired'] as const;
   const played = async (kind: string) => {
     const lines: string[] = [];
     const judge = async () => ({ ...(await player().judge(entryOf(1))), failure: { kind, detail: '' } });
-    const failing = await deal([entryOf(seed)], [{ ...player(), judge }], 1, (line) => lines.push(line));
+    const print = (line: string) => lines.push(line);
+    const failing = await deal([entryOf(seed)], [{ ...player(), judge }], 1, print, new Map([[seed, known]]));
     return [failing.size, lines.find((line) => line.includes(kind))?.split(' 1 times')[0]];
   };
   expect(await played(known)).toEqual([0, 'KNOWN']);

@@ -1,4 +1,5 @@
 import type { Entry } from './entries.ts';
+import { KNOWN_SEEDS } from './known-seeds.ts';
 import { Summary, type Verdict } from './summary.ts';
 
 /** Does one thing at a time. */
@@ -19,8 +20,9 @@ export async function deal(
   players: readonly Player[],
   shrunkMax: number,
   print: (line: string) => void,
+  knownSeeds = KNOWN_SEEDS,
 ): Promise<ReadonlyMap<string, readonly Entry[]>> {
-  const summary = new Summary();
+  const summary = new Summary(knownSeeds);
   const uncounted = new Map<number, Verdict>();
   const unexplained: Array<[Entry, kind: string]> = [];
   let dealtCount = 0;

@@ -1,6 +1,5 @@
 import { GRADES, gradeOf } from './checks/grades.ts';
 import type { Entry } from './entries.ts';
-import { KNOWN_SEEDS } from './known-seeds.ts';
 import type { Outcome } from './play.ts';
 
 /** What a campaign keeps of a history. */
@@ -23,6 +22,11 @@ export class Summary {
   private readonly total = { histories: 0, failed: 0, seconds: 0, requests: 0, fences: 0, copies: 0 };
   private readonly recommended = { histories: 0, clean: 0 };
   private readonly others = { histories: 0, clean: 0 };
+  private readonly knownSeeds: ReadonlyMap<number, string>;
+
+  constructor(knownSeeds: ReadonlyMap<number, string>) {
+    this.knownSeeds = knownSeeds;
+  }
 
   get count(): number {
     return this.total.histories;
@@ -45,7 +49,7 @@ export class Summary {
     const grade = gradeOf(kind);
     this.grades.set(grade, this.grades.get(grade)! + 1);
     if (grade !== 'Second best') total.failed++;
-    const list = grade === 'Second best' || KNOWN_SEEDS.get(entry.seed ?? 0) === kind ? this.tolerated : failing;
+    const list = grade === 'Second best' || this.knownSeeds.get(entry.seed ?? 0) === kind ? this.tolerated : failing;
     list.set(kind, [...(list.get(kind) ?? []), entry]);
   }
 

@@ -49,8 +49,8 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
 });
 
 /**
- * The pageserver reads the WAL of the source, a replica that is not copied. The baseline proves that this WAL was
- * committed.
+ * The pageserver reads the WAL of the source, a replica that is not copied. The baseline proves that no later term has
+ * replaced this WAL.
  */
 export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
@@ -248,7 +248,13 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
   const source = sourceOf(scene);
   // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
-  if (source?.status.flushLsn === rescue.keepLsn && mayCopy && (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn)
+  const isIntact = input.replicas.some(({ id, state }) => id === source?.id && state !== 'Damaged');
+  if (
+    source?.status.flushLsn === rescue.keepLsn &&
+    isIntact &&
+    mayCopy &&
+    (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn
+  )
     return copyInstead(rescue, source.id);
   if (input.emptyRecords === 'Needed' || source !== undefined)
     return save({ ...rescue, keepsEmptyRecords: true, lsn: position.lowestLsn });

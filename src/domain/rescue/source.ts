@@ -2,11 +2,11 @@ import { relate, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, type Lsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
 import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
-import { isUnheard, isWitness } from '../replicas/replica-state.ts';
+import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
 import type { Evidence } from './foreign-compute.ts';
@@ -36,10 +36,11 @@ export interface SourceInput extends Evidence {
  */
 export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
-  const best = bestReplica(input, foreignTerm);
+  const intact = input.replicas.filter((each) => !isDamaged(each));
+  const best = bestReplica(input, intact, foreignTerm);
   const lowestLsn = pageserver.kind === 'Position' ? pageserver.lowestLsn : INVALID_LSN;
   const none = { survivor: undefined, source: undefined, lsn: lowestLsn, tailBytes: 0n };
-  if (best === undefined) return none;
+  if (best === undefined) return { ...none, ...damagedSource(input, foreignTerm, committedLsn) };
   const endLsn = soundEnd(baseline, best);
   const tailBytes = minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, endLsn);
   const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
@@ -62,6 +63,25 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   return isFed ? fed : copy;
 }
 
+/**
+ * The damaged replica whose last WAL the pageserver lacks only because no compute has marked it as committed. That WAL may have been
+ * acknowledged, so no seed may cut it off. A damaged replica is never copied, but the pageserver can read it, because it checks each
+ * record's checksum. Undefined if the pageserver has not read all known commits: the damage may be what stops it.
+ */
+function damagedSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
+  const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
+  if (pageserver.kind !== 'Position' || pageserver.lowestLsn < committedLsn) return undefined;
+  const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
+  // A streaming compute commits that WAL itself, and writes more.
+  if (best === undefined || best.compute === 'Streaming') return undefined;
+  const lsn = soundEnd(baseline, best);
+  return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
+}
+
+function isDamaged({ state }: Replica): boolean {
+  return state === 'Damaged';
+}
+
 function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
   return replicas.every(
     (each) => isUnheard(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
@@ -69,15 +89,14 @@ function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | un
 }
 
 /**
- * The most advanced replica from which the timeline can go on. A replica that has less than the baseline qualifies too,
+ * The most advanced candidate from which the timeline can go on. A replica that has less than the baseline qualifies too,
  * because it may be the most that still exists. Without a pageserver to compare with, only a witness qualifies.
  */
-function bestReplica(input: SourceInput, foreignTerm: Term | undefined) {
+function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  const usable = replicas.flatMap((replica) => {
-    const { id, state, status } = replica;
-    if (status === undefined || state === 'Damaged' || isRelay(status) || awaitsPageserver(replica, recorded, ingested))
-      return [];
+  const usable = candidates.flatMap((replica) => {
+    const { id, status } = replica;
+    if (status === undefined || isRelay(status) || awaitsPageserver(replica, recorded, ingested)) return [];
     const flushLsn = soundEnd(baseline, status);
     // An unknown term disqualifies a replica only if that term has written WAL there.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;

@@ -9,6 +9,7 @@ import {
   type Answers,
   at,
   changed,
+  damaged,
   from,
   position,
   recordOf,
@@ -342,4 +343,34 @@ test.each([
   );
   const baseline = proposeHistory(input.baseline, [other.status, recorded.status], position(lsn));
   expect(planRescue({ ...input, baseline }).survivor).toBe(survivor);
+});
+
+describe('a damaged replica with more WAL than the pageserver', () => {
+  const tail = (more = {}) => at(1_200, { commitLsn: 1_000, compute: 'None', ...more });
+  const planOf = (answers: Answers, changes = {}) => situation(answers, { ...damaged(answers, 2, 3), ...changes }).plan;
+
+  test('is the source if the pageserver has read all known commits', () => {
+    expect(planOf({ 1: LOST, 2: tail({ flushLsn: 1_100 }), 3: tail() })).toMatchObject({
+      survivor: undefined,
+      source: 3n,
+      keepLsn: 1_200n,
+      refusal: undefined,
+    });
+  });
+
+  test.each([
+    ['the pageserver has not read its commits', tail({ commitLsn: 1_100 }), {}],
+    ['it has forgotten commits that the pageserver has not read', tail(), { committedLsn: 1_100n }],
+    ['a compute streams to it', tail({ compute: 'Streaming' }), {}],
+  ])('is neither used nor replaced if %s', (_name, answer, changes) => {
+    expect(planOf({ 1: LOST, 2: LOST, 3: answer }, changes)).toMatchObject({
+      survivor: undefined,
+      source: undefined,
+      refusal: 'WalBehindGap',
+    });
+  });
+
+  test('is not preferred to an intact survivor', () => {
+    expect(planOf({ 1: at(1_000), 2: LOST, 3: tail() })).toMatchObject({ survivor: 1n, source: undefined });
+  });
 });

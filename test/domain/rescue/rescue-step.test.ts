@@ -11,6 +11,7 @@ import {
   ALL_LOST,
   type Answers,
   changed,
+  damaged,
   position,
   recordOf,
   situation,
@@ -170,6 +171,14 @@ test('records without data are dropped only after the decision has given them up
   expect(step('Droppable', { keepLsn: 950n })).toEqual({ kind: 'ForceUpload', dropsEmptyRecords: true });
   expect(step('Needed')).toMatchObject({ rescue: { keepsEmptyRecords: true, lsn: 1_000n } });
   expect(step('Needed', { keepsEmptyRecords: true })).toMatchObject({ rescue: { phase: 'Probing', lsn: 1_000n } });
+});
+
+test('a source that would send records without data again is copied, unless it is damaged', () => {
+  const answers = { ...ALL_LOST, 1: written(1_000, [2, 100]) };
+  const changes = { pageserver: position(1_000n, { isUploaded: false, uploadedLsn: 950n }), emptyRecords: 'Droppable' };
+  const step = (more = {}) => stepAt(answers, { source: 1n, term: 2n }, { ...changes, ...more });
+  expect(step()).toMatchObject({ rescue: { way: 'Survivor', survivor: 1n } });
+  expect(step(damaged(answers, 1))).toMatchObject({ rescue: { way: 'Pageserver', keepsEmptyRecords: true } });
 });
 
 test('the first seed replaces a replica that could vote beside it, or else the seal over the furthest snapshot', () => {

@@ -4,7 +4,7 @@ import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { baselineFrom } from '../../../src/domain/history/record.ts';
 import { needsNobody } from '../../../src/domain/rescue/decision.ts';
 import { planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
-import { ids, LOST, planInput, present, statusOf } from './observations.ts';
+import { ids, inspected, LOST, observe, planInput, present, statusOf } from './observations.ts';
 
 export type Answers = Record<number, Answer>;
 
@@ -35,6 +35,13 @@ export function situation(answers: Answers, { pageserver = position(1_000n), ...
   const rescueInput = { ...usual, ...input, members, replicas, baseline, pageserver } as RescueInput;
   const plan = planRescue(rescueInput);
   return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan, true) };
+}
+
+/** For `situation`: WAL files are missing on the disks of these members. */
+export function damaged(answers: Answers, ...members: number[]) {
+  const evidence = inspected(observe(answers));
+  const missing = ids(...members).map((id) => [id, { kind: 'Missing', segments: [] }] as const);
+  return { evidence: { ...evidence, disks: new Map([...evidence.disks, ...missing]) } };
 }
 
 /** Its WAL begins where the first of these terms does. */
