@@ -36,8 +36,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Monotonic time at which a pod's restart began to wait for the operator to read the safekeeper's timelines again. Any read after this
-   * time is recent enough. The time is not moved forward during the wait, so that the wait ends however long the reads take.
+   * Before a pod is restarted, the operator reads the status of its safekeeper's timelines again. Any read after this monotonic time counts
+   * as recent enough. The time stays fixed while the restart waits, so that the wait ends however long the reads take.
    */
   private readsSinceMs: number | undefined;
 
@@ -51,8 +51,8 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // Order matters here. A budget that allows an eviction (an *open* one) selects pods by a label. So label the pods
-    // before the budget opens, and close the budget before a pod loses its label.
+    // Order matters here. While the PodDisruptionBudget allows an eviction, it counts only pods with the label `verified`. So add labels
+    // before the budget begins to allow an eviction, and remove labels only after it has stopped allowing one.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
@@ -95,8 +95,8 @@ export class Applier {
   }
 
   /**
-   * Whether the safekeeper's timelines were read just now; if not, this requests the reads. Only a read shows that a
-   * compute has lost its connection to a safekeeper, and the last periodic read may be an hour old.
+   * Whether the operator has just read the status of each of the safekeeper's timelines; if not, this requests the reads. A scan does not
+   * show that a compute has lost its connection to a safekeeper. Only a timeline's status does, and that may have been read an hour ago.
    */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;

@@ -43,7 +43,7 @@ import type { WebhookEndpoint } from './webhook/registration.ts';
 export interface ObserverOptions extends WakeUps {
   readonly client: KubeClient;
   readonly webhook: WebhookEndpoint | undefined;
-  /** Ends the surveys and dry runs. */
+  /** Aborts the work that runs in the background: the dry runs, and the requests for the safekeepers' settings and timelines. */
   readonly stop: AbortSignal;
 }
 
@@ -142,8 +142,8 @@ export class Observer {
   }
 
   /**
-   * Notes the result of writing the budget. If an admission policy has refused it, the budget's dry run is repeated,
-   * because that policy may be newer than the last dry run.
+   * Takes note of the result of writing the PodDisruptionBudget. If an admission policy has refused the write, the operator repeats its dry
+   * run of the budget, because that policy may have been created after the last dry run.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -205,8 +205,8 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
-    // If a restart is near, read the pods' nodes and volumes (`Site`). The gate holds the restart back until they are
-    // read.
+    // If a pod may soon be restarted, read the pods' nodes and volumes. The restart has to wait until they show that the new pod could
+    // start.
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
@@ -229,8 +229,9 @@ export class Observer {
   }
 
   /**
-   * Reads the pods' nodes and volumes. If no restart is near, they are needed only for the advice in findings, and are read rarely. They
-   * are read more often while a person has been told to remove an obstacle, so that the advice disappears soon after the obstacle does.
+   * Reads the pods' nodes and volumes, which show whether a new pod could start. Unless a restart is near, only the advice in findings
+   * needs them, so they are read rarely. They are read more often while they show that a new pod could not start, so that the advice about
+   * that disappears soon after a person has fixed the cause.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
@@ -250,7 +251,8 @@ export class Observer {
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
-    // Skip the permission check for a cluster that never had pods, because the operator cannot have labelled any.
+    // Skip the permission check if the safekeepers are listed by URL and were never seen in pods. The operator then has no pod to label,
+    // and no old label to remove.
     if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
     const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
     return await attempt(round, 'check permissions', () =>

@@ -71,8 +71,8 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * Treats all pods as unguarded if the rollout guard's admission policy is missing. The workloads' controllers then
- * delete pods themselves, so the operator must not evict further ones.
+ * The pods' rollout states. If the admission policy for `guardRollouts` is missing, the operator leaves rollouts to Kubernetes. The
+ * StatefulSets and ReplicaSets can then delete pods themselves, so the operator must not evict further pods at the same time.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -148,8 +148,8 @@ function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | un
 }
 
 /**
- * Replaces the reasons against a restart that end by themselves with one fixed message. The reasons are quoted in the timelines' statuses,
- * so each change of their text would cause a write to many timelines.
+ * Replaces the temporary reasons against a restart (`isPassing`) with a fixed message. The statuses of many timelines quote these reasons,
+ * so each change of the text would cause many writes.
  */
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);

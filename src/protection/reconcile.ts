@@ -43,7 +43,7 @@ export interface ProtectionOptions
 interface Entry {
   readonly uid: string | undefined;
   readonly protection: ClusterProtection;
-  /** Aborting it ends the cluster's watches and probes. */
+  /** Aborting this ends the cluster's background work: its watches, its dry runs and its requests to safekeepers. */
   readonly closed: AbortController;
   /** Monotonic time at which the cluster's last reconcile began. */
   reconciledAtMs: number;
@@ -70,7 +70,7 @@ export class ProtectionReconciler {
     this.options = options;
   }
 
-  /** Takes a status that the cluster controller has built, and returns it with protection's fields filled in. */
+  /** Takes a status that the cluster controller has built, and fills in the fields that this controller owns, such as `protection`. */
   readonly complete = (object: SafekeeperCluster, status: SafekeeperClusterStatus): SafekeeperClusterStatus => {
     const { outcome } = this.remember(object, status);
     const { conditions = [], protection, maintenance } = object.status ?? {};
@@ -134,7 +134,7 @@ export class ProtectionReconciler {
     entry.outcome = { ...found, generation: object.metadata.generation };
     if (!semanticEqual(before, entry.outcome)) {
       enqueue.status(key);
-      // The outcome has changed, so reconcile again: the next plan builds on it.
+      // This reconcile has changed the status, so reconcile again: the next step may have been waiting for that change.
       this.noteChange(key);
     }
     return { kind: 'RequeueAfter', delayMs: RESYNC_MS };
@@ -159,8 +159,8 @@ export class ProtectionReconciler {
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
-    // While evictions are blocked, reconcile after every scan. A scan may change what the pods' rosters should say,
-    // without changing the status.
+    // While evictions are blocked, reconcile after every scan, even if the status is unchanged. The scan may have found something that
+    // belongs in the pods' rosters but does not show in the status.
     else if (entry.outcome.hold !== undefined || !semanticEqual(detailsOf(entry.status), detailsOf(status)))
       this.noteChange(key);
     entry.status = status;
@@ -219,7 +219,7 @@ function detailsOf({ conditions, timelines, missing }: SafekeeperClusterStatus):
   return [conditions, timelines, missing];
 }
 
-/** Whether the fields that protection decides differ between two statuses. */
+/** Whether two statuses differ in the fields that the protection controller owns. */
 export function hasProtectionChanged(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const partsOf = ({ protection, internal, conditions }: SafekeeperClusterStatus) => [
     protection,

@@ -60,16 +60,16 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
     if (!(error instanceof KubeApiError && [404, 409, 429].includes(error.code))) throw error;
     log.info(
       { cluster: keyOf(round.object), pod: pod.metadata.name, detail: error.message },
-      'The API server has refused to remove a pod for now',
+      'The API server has refused to remove a pod. The operator tries again if that is still needed',
     );
     return false;
   }
 }
 
 /**
- * Asks the gate (gate.ts) once more, with the newest facts. Since the plan was made, a drain may have evicted another
- * pod, a node may have been cordoned, or a scan may have found something that the status does not show yet. Returns the
- * pods that may be removed, as they are now. The restart's own pod is the first.
+ * Checks once more, with the newest facts, that the pod may be removed. Since the plan was made, a drain may have evicted another pod, a
+ * node may have been cordoned, or a scan may have found something that the status does not show yet. Returns fresh copies of the pods that
+ * may be removed: first the pod of the restart, and then any pods that a rescue restarts with it.
  */
 async function confirm(
   { client, clock }: ReplaceOptions,
@@ -78,8 +78,9 @@ async function confirm(
   { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
-  // Go on only if the status on the API server has the same `repair` and `withheld` as this plan. The webhook reads those fields from the
-  // status when it builds the new pod. And if two operators run at once, the stored `repair` makes both restart the same pod.
+  // Go on only if the API server has already stored this plan's `repair` (the pod to repair) and `withheld` (the pods that get no
+  // `restore`). The webhook reads both fields from the stored status when it builds the new pod. Also, if two operators run at once, the
+  // stored `repair` makes both restart the same pod.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);

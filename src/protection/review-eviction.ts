@@ -28,6 +28,6 @@ export async function reviewEviction(
   const [blocker] = blockersOf({ ...view, nowMs }, pod, 'Drain');
   if (blocker !== undefined || isDryRun) return blocker?.message;
   return (await takeTurn(client, view.pods, pod, nowMs, signal)) === undefined
-    ? 'the pods have just changed, so try again'
+    ? 'a safekeeper pod has changed while this eviction was being checked, so try again'
     : undefined;
 }

@@ -16,13 +16,15 @@ export type Trouble = {
   readonly together?: readonly number[];
 };
 
-/** What will happen to a bad replica on one safekeeper, for the statuses of its timelines. */
+/**
+ * Whether and how one safekeeper's pod can be restarted to repair its bad replicas. The statuses of the timelines explain this to the user.
+ */
 export interface RepairOutlook {
   /** The pod's name. Undefined while the safekeeper has none, or if it is listed by URL. */
   readonly pod?: string;
   /** What keeps the operator from restarting the pod until a person acts. */
   readonly obstacles: readonly LastingBlocker[];
-  /** Why `repair` would refuse. */
+  /** The reasons for which the command `repair` would refuse to restart the pod. */
   readonly refusals: readonly Blocker[];
   /** Set if the safekeeper's next pod gets `restore` from a template, and that container cannot be used to read remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
@@ -31,8 +33,8 @@ export interface RepairOutlook {
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if this safekeeper's repair has to wait for another safekeeper's repair, but it could be stopped safely once the computes of all
-   * timelines that lack a replica are stopped.
+   * Set if this safekeeper must not be stopped now, because another safekeeper has to be repaired first, but a person can make it safe to
+   * stop. For that, the person has to stop the computes of all timelines that lack a replica.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -48,34 +50,35 @@ export interface ScannedCluster {
   /** Whether any timeline's rescue is under way. */
   readonly isRescuing: () => boolean;
   /**
-   * Returns a function that lists the pods. While the cluster is healthy, it reuses the scan's list. Before a pod is
-   * removed, the pods are always listed afresh.
+   * Returns a function that lists the cluster's pods. While the cluster is healthy, that function returns the pods that the last scan has
+   * listed, which saves a request. Code that is about to remove a pod always asks the API server instead.
    */
   readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];
   /** The fields `safekeepers` and `maintenance` of the status, as they would be written now. */
   readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;
   /**
-   * Whether the safekeeper's timelines were all read since this monotonic time in ms. It requests reads of those that
-   * were not.
+   * Whether the operator has read the status of each of the safekeeper's timelines since `sinceMs`, a monotonic time. The call also
+   * requests a read of each timeline that has not been read since then.
    */
   readonly readSince: (id: number, sinceMs: number) => boolean;
-  /** The wanted repairs of the safekeepers that may be restarted now. */
+  /** The repairs that are needed, but only for safekeepers that can be restarted now without harm to their timelines. */
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /**
-   * The bad replicas that `restore` would replace, and the accepted losses that it would apply, at the next restart of the safekeeper's
-   * pod. It does not matter who restarts the pod.
+   * What `restore` would be told to do at the next restart of the safekeeper's pod, whoever causes that restart: which bad replicas to
+   * replace, and for which timelines a person has accepted a loss of commits.
    */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
   /** Whether the operator is currently carrying out this decision of a person, for the timeline given as `tenant/timeline`. */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
-   * Tells the timelines what will happen to their bad replicas. `refusalOfAll` says why `repair --all` would refuse.
+   * Passes on whether and how each safekeeper's bad replicas can be repaired, so that the statuses of the timelines can say so.
+   * `refusalOfAll` says why `repair --all` would refuse.
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
-   * The timelines and their WAL positions, as they go into the pods' rosters. Undefined before the first scan. A position in `kept` is
-   * returned unchanged if the timeline's WAL has only grown since, which saves writes.
+   * The timelines and their WAL positions, for the pods' rosters. Undefined before the first scan. `kept` is the list that the status has
+   * now. A timeline keeps its position from `kept` if its WAL has only grown since, so that the rosters need not be written again.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */

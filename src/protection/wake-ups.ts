@@ -22,5 +22,5 @@ export interface WakeUps {
 export const STEP_MS = 2_000;
 /** Used instead of `STEP_MS` during a rescue. It is short because commits are waiting, and each restart of a pod takes three reconciles. */
 export const RESCUE_STEP_MS = 250;
-/** The longest pause between two reconciles. A request for a later time is therefore never needed. */
+/** The longest pause between two reconciles of a cluster. Code that can wait this long need not request a reconcile. */
 export const RESYNC_MS = 30_000;

@@ -14,8 +14,8 @@ export interface WatchesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'watch'>;
   readonly stop: AbortSignal;
   /**
-   * How many more watches all clusters together may open. The limit leaves connections for the watches that the
-   * operator cannot work without.
+   * How many more watches this class may open, counted over all clusters. Each watch takes a connection to the API server, and the limit
+   * leaves enough connections for the other watches, which the operator cannot work without.
    */
   readonly watchSlots: { free: number };
 }
@@ -104,7 +104,7 @@ export class Watches {
         if (kind !== 'Bookmark') announce(++this.revision);
       }
     } catch (error) {
-      // The error is not reported here, because the reads that replace the watch will report it.
+      // Do not report the error here. Without the watch the objects are polled, and those reads report the error.
       if (error instanceof KubeApiError) retryAtMs = clock.monotonicMs() + REFUSED_RETRY_MS;
     }
     watchSlots.free++;

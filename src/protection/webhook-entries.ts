@@ -24,8 +24,8 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
       protection?.injectRestore === true
         ? { selector, failurePolicy: protection.failurePolicy, awaitedClaims: claims }
         : undefined,
-    // Also have the webhook answer evictions if the PodDisruptionBudgets cannot be read, because somebody else's budget
-    // may be in the way of ours.
+    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. Somebody else's budget may then select the pods, in
+    // which case the operator cannot use a budget of its own.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };

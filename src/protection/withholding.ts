@@ -20,7 +20,7 @@ export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
   readonly pod: Pod | undefined;
 }
 
-/** Which new pods get no `restore`. `generation` is that of the spec. */
+/** Decides which new pods get no `restore`, and why. `generation` is the SafekeeperCluster's `metadata.generation`. */
 export function planWithholding(evidence: Evidence, generation: number | undefined): Withheld | undefined {
   const { spec, status, rehearsals, operator, pods } = evidence;
   const before = status.protection?.withheld;
@@ -53,8 +53,8 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Do not begin to withhold `restore` while all pods are gone or starting. At such a time no pod shows that the image can be pulled, but
-  // that does not mean that it cannot. And it is when the disks are most likely to need `restore`.
+  // Do not begin to leave `restore` out while all pods are gone or still starting. No pod has pulled the image then, but the pull may well
+  // succeed. Also, after all pods were down, their disks are most likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -63,8 +63,9 @@ function foresee(
 }
 
 /**
- * The operator's last eviction, as long as the evicted safekeeper is not back. The operator replaces a pod by one without `restore` only
- * after such an eviction, because only then does it know that the disk was intact.
+ * The operator's last eviction of a pod, as long as the evicted safekeeper is not back. The operator deletes a pod in order to get rid of
+ * its `restore` container only during this time. The reason is that the safekeeper was seen with its replicas just before the eviction. At
+ * any other time its disk may be empty, and need `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -88,8 +89,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // If `restore` has run and failed, the cause may be an empty disk. So blame the container only if the pod still has
-  // its old disk.
+  // `restore` may have failed because the disk is empty, and then the pod must not start without it. So blame the container only if the pod
+  // still has the disk that it had before the eviction.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
@@ -111,8 +112,9 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * How the `restore` container has failed to run. Undefined if it is still working, or if it has written a report. A report shows that the
- * container itself works. A working `restore` never keeps a safekeeper with an intact disk from starting, so the problem is then the disk.
+ * Describes how the `restore` container has failed to run. Undefined if it is still working, or if it has written its report (the
+ * container's termination message). A report shows that the container itself works. If the pod does not start in spite of that, the problem
+ * is the disk, because a working `restore` never holds back a safekeeper whose disk is intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

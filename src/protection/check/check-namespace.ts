@@ -114,8 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether the finding would be fixed by applying the manifests that `check` prints. Usually the finding's reason shows that. For three
-  // reasons the text of its fix is searched instead, because a status that an earlier release wrote has nothing else to go by.
+  // Whether applying the manifests that `check` prints would fix the finding. For most findings the reason is enough to tell. For the three
+  // reasons below it is not, so look for the advice to apply the manifests in the text of `fix`. A status that an earlier release wrote has
+  // no other field that would tell.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

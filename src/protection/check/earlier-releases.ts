@@ -16,8 +16,8 @@ const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /**
- * Whether the finding only says that something has not been tested yet, for example by a dry run, and an upgrade of the operator does not
- * run that test by itself. `check` does not fail for such a finding, so that a script which passed before the upgrade still passes.
+ * Whether the finding only says that a test, such as a dry run, is still missing. Clusters from earlier releases can have such findings
+ * after an upgrade of the operator. `check` does not fail for them, so that a script which passed before the upgrade still passes.
  */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;
@@ -27,8 +27,8 @@ export function awaitsProof({ reason, message, fix }: StoredFinding, pods: reado
 }
 
 /**
- * Whether the pod's `restore` container is of an earlier release. The container's report says so; without a report, the
- * image is compared with the operator's.
+ * Whether the pod's `restore` container is of an earlier release. The container names its revision in its termination message. If there is
+ * no such message, any image other than the operator's counts as outdated.
  */
 export function isOutdated(pod: Pod, operatorImage: string): boolean {
   const report = restoreReport(pod);

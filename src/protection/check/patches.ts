@@ -22,7 +22,7 @@ export interface Patching extends Reader {
 /** The place where a pod's spec is defined: the template of its workload, or else the pod itself. */
 interface Source {
   readonly spec: Pod['spec'];
-  /** JSON Pointer to the object that has `spec`. */
+  /** The JSON Pointer to the pod template within its workload. Empty if the pod itself is patched. */
   readonly root: string;
   /** The command that applies a patch. For a pod without a workload it returns a sentence instead. */
   readonly commandFor: (patch: readonly object[]) => string;
@@ -127,9 +127,9 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
 }
 
 /**
- * The patch that updates the image of the `restore` container. The container's flags can stay, because released flags
- * keep working. A container with the user's own command is left alone unless it runs our image, because that command
- * may need the user's image.
+ * The patch that updates the image of the `restore` container. The container's flags can stay, because a newer image accepts all flags of
+ * earlier releases. If the user has given the container a `command` and an image other than the operator's, nothing is patched, because
+ * that command may need that image.
  */
 function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });

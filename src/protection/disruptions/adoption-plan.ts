@@ -58,8 +58,8 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
 
 /**
  * Whether a pod should be restarted only to test that its `restore` container can reach the other safekeepers. The test is needed until
- * some `restore` has reported that it reached one, which containers of earlier releases do not report. The test is skipped in a new
- * cluster, where `restore` contacts no other safekeeper.
+ * some `restore` has reported that it reached another safekeeper. Containers of earlier releases never report that. The test is skipped in
+ * a new cluster, where `restore` contacts no other safekeeper.
  */
 export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;

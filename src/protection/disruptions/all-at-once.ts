@@ -6,8 +6,8 @@ import type { Objection } from './blocker.ts';
 import type { RolloutStates } from './rollout-state.ts';
 import type { SuccessorView } from './successor-rules.ts';
 
-// Rules of the gate (gate.ts) that apply only when all pods are restarted at once. They are stricter, because no
-// safekeeper keeps running then, and no pod is restarted first as a trial.
+// The extra checks that gate.ts makes before all pods are restarted at once (`repair --all`). Such a restart needs more care, because no
+// safekeeper keeps running, and no single pod has shown beforehand that the new pods work.
 
 /** Why the new pod might differ from this one, or not be created at all. */
 export function whyNotSameAgain(
@@ -18,7 +18,7 @@ export function whyNotSameAgain(
   if (state === 'Current' || state === 'Unproven') return undefined;
   if (state === 'Released')
     return {
-      message: 'its StatefulSet or Deployment cannot be read, or is removing the pod',
+      message: 'its StatefulSet or Deployment cannot be read, or was scaled down and would not create it again',
       advice: { text: 'Check that the workload exists, that it is not scaled down, and that you may read it' },
     };
   if (state === 'Surging')

@@ -41,8 +41,8 @@ export interface LastingBlocker extends Objection {
 }
 
 /**
- * A reason against removing a pod that comes without advice. Either it ends by itself, or it is caused by an incident for which another
- * part of the status gives advice.
+ * A temporary reason against removing a pod. It has no advice for the user: either it ends by itself, or it is caused by an incident for
+ * which another part of the status gives advice.
  */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;

@@ -38,7 +38,7 @@ export type Purpose =
   | 'JoinRescue'
   /** The command `repair --all`. */
   | 'RestartAll'
-  /** The command `repair`, and all advice to restart a pod. */
+  /** A person restarts the pod with the command `repair`, or the operator is about to advise a person to restart it. */
   | 'Request'
   /**
    * The operator deletes a pod whose safekeeper is not serving, because the pod's replacement may work. The replacement either has a newer
@@ -53,7 +53,7 @@ export type Purpose =
   | 'GiveUpDisk'
   | 'Drain';
 
-/** The facts on which the gate's rules decide. A field is absent if it was not read. */
+/** The facts from which `blockersOf` decides whether a pod may be removed. A field is absent if it was not read. */
 export interface GateView extends SuccessorView {
   readonly nowMs: number;
   readonly rolloutStates?: RolloutStates;
@@ -66,8 +66,8 @@ export interface GateView extends SuccessorView {
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
 
 /**
- * A rule that can forbid the removal of a pod. It applies to every purpose that is not in `except`. The rule must tell the user what to do,
- * unless its objection ends by itself (`isPassing`).
+ * A rule that can forbid the removal of a pod. It applies to every purpose of a removal that is not in `except`. If the rule forbids the
+ * removal, it must also tell the user what to do, unless the obstacle is temporary (`isPassing`).
  */
 type Rule = { readonly except: readonly Purpose[] } & (
   | { readonly ask: Ask<Objection>; readonly isPassing?: false }
@@ -75,26 +75,26 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * Reasons for removing a pod where the time of the removal is not the gate's choice. A person or a drain chooses it, or new-disk-plan.ts
- * does for a new volume.
+ * The removals whose time has already been chosen: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts). They skip
+ * the rules that only look for a good moment for one of the operator's own restarts.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
- * Reasons for removing a pod where it does not matter whether the new pod fits on the same node: the pod is meant to leave that node, or
- * its safekeeper is not serving anyway.
+ * The removals for which the new pod need not fit on the old pod's node. Either the pod is meant to leave that node, or its safekeeper is
+ * not serving anyway.
  */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
-/** Reasons for removing a pod where the new pod does not need a `restore` container. */
+/** The removals that are allowed even if the new pod will have no `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * Reasons for removing a pod that are important enough to go ahead without proof that the new pod will work. Only two purposes need that
- * proof: `Adopt`, because skipping it loses nothing, and `RestartAll`, because it leaves no safekeeper running.
+ * The removals that go ahead even without proof that the new pod will work. Only two kinds wait for that proof. `Adopt` (a restart that
+ * adds `restore`) waits because postponing it does no harm. `RestartAll` waits because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */
 const NOT_ALL = [...NECESSARY, 'Adopt'] as const;
 
-/** The rules, in the order in which their objections are shown. */
+/** The rules that can forbid the removal of a pod. If several of them forbid it, their messages are shown in this order. */
 const RULES: Readonly<Record<BlockerReason, Rule>> = {
   NotPermitted: { ask: whyNoMandate, except: [...ORDERED, ...PLAIN, 'Adopt'] },
   NoController: {
@@ -148,8 +148,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // This rule applies only to drains, which may take any pod. For the other purposes, the rule `Needed` asks whether
-    // this particular pod is needed.
+    // This rule applies only to drains. A drain may evict any of the pods, so it needs a cluster that can spare each of them. Other
+    // removals are about one particular pod, which the rule `Needed` checks.
     except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
@@ -165,8 +165,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
 };
 
 /**
- * The gate: all reasons against removing a pod. Every removal of a pod, and all advice to remove one, must ask it
- * first. A pure function.
+ * Returns all reasons against removing a pod. This function is called the *gate*: all code must call it before it removes a pod, or advises
+ * a person to remove one. A pure function.
  */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
   const losesDisk = purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !outlivesPod(view, pod);

@@ -66,10 +66,13 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 }
 
 /**
- * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to
- * the operator's service account, and to any other account with the same role. The policy recognizes that role by a
- * permission for an object name that cannot exist, so that anybody who deploys the operator can grant it. An expression
- * must not check more than two permissions: a third exceeds the API server's cost limit, and the pod is refused.
+ * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to the operator's service
+ * account, and to any other service account that has the operator's role.
+ *
+ * A policy cannot see roles, so the role has a permission that serves only as a marker: to update a SafekeeperCluster named `ONLY-DRY-RUN`.
+ * No object can have that name, so anybody who may deploy the operator may also grant the marker.
+ *
+ * An expression must not check more than two permissions. A third exceeds the API server's cost limit, and the pod is refused.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";
@@ -88,8 +91,8 @@ export function dryRunPolicy(name: string, account: Required<ObjectName>): Manif
 }
 
 /**
- * The constraints that match pods, with the API server's defaults spelled out as in the chart. Helm adopts an existing
- * policy only if this part is exactly equal.
+ * The `matchConstraints` of an admission policy for pods. The API server's defaults are spelled out, as they are in the Helm chart, because
+ * Helm takes over an existing policy only if its `matchConstraints` equal the chart's exactly.
  */
 function onPods(operation: string, objectSelector: object): object {
   const rule = { apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: [operation], scope: '*' };

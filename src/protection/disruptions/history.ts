@@ -34,8 +34,8 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
 }
 
 /**
- * Whether this pod's repair is still under way. During that time the `result` in the safekeeper's entry of `backoffs` belongs to an earlier
- * repair, and must not be used for this one.
+ * Whether this pod's repair is still under way. Until it ends, the `result` that `status.protection.backoffs` has for the safekeeper is
+ * that of an earlier repair, and says nothing about the current repair.
  */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;
@@ -69,7 +69,7 @@ export function podEvent(
   return { at: formatTimestamp(nowMs), action, cause, pod: name, podUid: uid, safekeeper: idOf(view, pod) };
 }
 
-/** Adds events to the history, which has the newest first. `added` has the oldest first. */
+/** Adds events to the list of pod events in the status. That list is sorted newest first, whereas `added` is sorted oldest first. */
 export function extend(history: readonly PodEvent[], added: readonly PodEvent[]): PodEvent[] | undefined {
   const all = [...added.toReversed(), ...history].slice(0, POD_EVENTS_MAX);
   return all.length === 0 ? undefined : all;

@@ -13,8 +13,9 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A pod keeps the label `verified` as long as its safekeeper's process runs, even if a
- * replica goes bad. Evictions are then blocked by changing the PodDisruptionBudget, not by removing the label.
+ * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. It keeps the
+ * label until that process ends, even if a replica goes bad. In that case the operator blocks evictions by changing the
+ * PodDisruptionBudget, not by removing the label.
  */
 export function marksFor(
   view: ClusterView,

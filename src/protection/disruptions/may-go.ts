@@ -26,7 +26,7 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   // A safekeeper that is down and keeps its disk may always be restarted, because no timeline loses anything by that.
   if (keepsDisk && !isReady(pod) && entryOf(view, pod)?.reachable !== true) return undefined;
   const id = idOf(view, pod);
-  if (id === undefined) return `it is not known which safekeeper pod ${pod.metadata.name} is`;
+  if (id === undefined) return `it is not known which safekeeper runs in pod ${pod.metadata.name}`;
   const { timelines, conditions } = view.status;
   const lacksQuorum =
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
@@ -37,12 +37,14 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
   return objection(view, id, isVerified(view, pod));
 }
 
-/** Like {@link objectionTo}, for a drain, which may take any pod. */
+/**
+ * Why a drain may not evict a pod now; undefined if it may. A drain may pick any of the pods, so the cluster must be able to spare each.
+ */
 export function objectionToAny(view: ClusterView): string | undefined {
   return objection(view, undefined, true);
 }
 
-/** Why the safekeeper's disk must not be given up. All other safekeepers have to be complete first. */
+/** Why the safekeeper's disk must not be given up; undefined if it may be. Above all, every other safekeeper must have all its replicas. */
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
   if (unproven !== undefined) return `safekeeper ${unproven} has not been seen with all its replicas yet`;
@@ -50,7 +52,7 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   if (known.size < USUAL_MEMBER_COUNT && view.spec.protection?.acceptedFindings?.includes('TooFewSafekeepers') !== true)
     return "fewer than three safekeepers are known, so this safekeeper's disk may have the last copy of the WAL";
   if (mayHaveAllTimelines(view, id))
-    return "the other safekeepers have no timeline, and this safekeeper's disk was never read";
+    return "the other safekeepers have no timeline, and this safekeeper's disk was never read, so it may have the only copies";
   return view.status.missing === undefined
     ? undefined
     : "some timelines are missing, and this safekeeper's disk may have their last copy";

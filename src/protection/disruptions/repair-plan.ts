@@ -18,8 +18,8 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * How long a repair waits for the restarted pod of a safekeeper that a person had declared gone, but that had come back. After this time
- * the safekeeper counts as gone again.
+ * How long a repair waits for its restarted pod if a person has declared that safekeeper gone. Such a safekeeper can be repaired because it
+ * had come back. If it does not respond within this time, it counts as gone again.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
@@ -28,8 +28,8 @@ const GONE_AGAIN_MS = 2 * 60_000;
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /**
- * A rescue may restart one safekeeper this many times without a delay in between. Replaying WAL from remote storage takes that many
- * restarts.
+ * A rescue may restart one safekeeper this many times without a delay in between. A rescue needs that many restarts if it has to pass WAL
+ * from remote storage to the pageserver.
  */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
@@ -40,8 +40,8 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After this many restarts for a cause in `GUESSES` have not helped, the delay before the next restart (the backoff) also applies if the
- * same problem shows on another timeline of the safekeeper.
+ * A restart that has not helped normally holds back only further restarts for the same timelines. After this many restarts for a crashing
+ * safekeeper or a stuck replica, it holds back all restarts of that safekeeper for that cause, whatever the timeline.
  */
 const GUESSES_MAX = 2;
 
@@ -120,7 +120,7 @@ function isSameGuess(backoff: RepairBackoff, cause: string): boolean {
   return GUESSES.has(cause) && backoff.cause === cause && backoff.result !== 'Succeeded';
 }
 
-/** Whether the backoff is from a repair of this same problem. */
+/** Whether the safekeeper has the same problem as at its last repair. `backoff` describes that repair, and delays the next restart. */
 export function isSameTrouble(backoff: RepairBackoff, { timelines: names, cause }: Trouble): boolean {
   const { timelines, restarts } = backoff;
   if (isSameGuess(backoff, cause) && restarts >= GUESSES_MAX) return true;
@@ -140,8 +140,8 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 }
 
 /**
- * Fills in the `result` of the repair that a backoff is for. The repair has succeeded once the new pod is verified (has
- * all its replicas), and has failed if the same replicas are bad again before that.
+ * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair has succeeded once the new pod has all
+ * its replicas. It has failed if the same replicas are bad again before that.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
@@ -150,12 +150,13 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // Conclude that the repair changed nothing (`Unchanged`) only after its backoff has ended. Until then a compute may still reconnect.
+    // The safekeeper still has its problem after the restart. Conclude that the restart changed nothing (`Unchanged`) only when the delay
+    // before the next restart has ended, because until then a compute may still reconnect.
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // Keep the backoff although the pod looks healthy. The compute that could not reach this safekeeper may only be
-  // suspended, so the problem may return.
+  // The last restart did not help, so keep delaying the next one, although the pod looks healthy now. The compute that could not reach this
+  // safekeeper may only be suspended, and the problem may return when that compute starts again.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }
@@ -175,7 +176,8 @@ function isCrashing(pod: Pod): boolean {
   const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
   const { restartCount = 0, state, lastState } = container ?? {};
   const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
-  // A container that waits for its image is not crashing. That is how a person stops a safekeeper on purpose.
+  // Do not count a container that waits for its image as crashing. People stop a safekeeper on purpose by giving it an image that cannot be
+  // pulled.
   const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
   return restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
 }

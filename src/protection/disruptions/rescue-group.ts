@@ -26,8 +26,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
 }
 
 /**
- * Whether a rescue has recently restarted this pod. The second attempt restarts one pod at a time, because pods that
- * failed to reach each other at their start would fail again.
+ * Whether a rescue has recently restarted this pod. If so, the rescue now restarts one pod at a time. Pods that were restarted together may
+ * have failed to reach each other at their start, and would fail in the same way again.
  */
 function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
   return (view.status.protection?.history ?? []).some(

@@ -32,8 +32,8 @@ export function planRestartOfAll(view: GateView): RestartOfAll {
       })),
     ),
   ];
-  // Pods with bad replicas are deleted first, so that those replicas are never the only voters, even if the command is
-  // interrupted.
+  // Delete the pods with bad replicas first. If the command were interrupted in the opposite order, only the bad replicas would be left
+  // running, and could elect a compute without the good ones.
   const badCount = (pod: Pod) => view.identities.find(({ id }) => id === idOf(view, pod))?.badReplicas?.length ?? 0;
   return {
     pods: pods.toSorted((a, b) => badCount(b) - badCount(a) || a.metadata.name.localeCompare(b.metadata.name)),

@@ -5,7 +5,7 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 export interface Restart {
   /**
    * A pod is normally evicted, so that the PodDisruptionBudget or our webhook can keep a drain from taking a second pod at the same time.
-   * `Delete` bypasses the budget, and is used for example for a pod that no quorum counts on.
+   * `Delete` bypasses the budget. It is used, for example, for a pod whose safekeeper is down anyway.
    */
   readonly kind: 'Evict' | 'Delete';
   /** Why the pod is restarted: `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */
@@ -17,8 +17,8 @@ export interface Restart {
 }
 
 /**
- * Asks the gate (gate.ts) about the restart, and sets `heldBy` to its first objection. Without an objection, `heldBy`
- * stays as it was.
+ * Checks whether the pod may be removed now. If not, it sets the restart's `heldBy` to the first reason against the removal. Otherwise
+ * `heldBy` stays as it was.
  */
 export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };

@@ -89,7 +89,10 @@ export function whyNoTurn(view: RolloutView): string | undefined {
   );
 }
 
-/** All pods but those of replaced safekeepers, which wait in `restore` for ever. */
+/**
+ * The pods that a rollout has to consider. A pod that is not ready is left out if its safekeeper has a successor (`spec.replace`), because
+ * `restore` never lets that safekeeper start again.
+ */
 function podsInUse(view: ClusterView): Pod[] {
   return view.pods.filter((pod) => isReady(pod) || !isReplaced(view, idOf(view, pod)));
 }
@@ -97,7 +100,8 @@ function podsInUse(view: ClusterView): Pod[] {
 function isBroken(view: RolloutView, pod: Pod): boolean {
   if (Math.abs(view.nowMs - startedAtMs(pod)) < STARTING_MS) return false;
   const keepsDisk = isPersistent(layoutOf(pod, view.identities));
-  // A pod on a silent node may be serving computes. If it were deleted, its kubelet would stop it whenever the node returns.
+  // Do not treat a pod as broken if it is not ready only because its node has stopped reporting. Its safekeeper may still be serving
+  // computes. If the pod were deleted, the kubelet would stop that safekeeper at an unforeseeable time, when the node reports again.
   if (!isReady(pod)) return !isUnreported(pod) && restoreState(pod)?.running === undefined;
   const others = podsInUse(view).filter((other) => other !== pod);
   const areOthersHealthy =

@@ -19,8 +19,8 @@ export type RolloutState =
    */
   | 'Surging'
   /**
-   * The rollout guard cannot finish the rollout of the pod's StatefulSet, because a broken pod would come back in the
-   * old version.
+   * With `guardRollouts`, the rollout of the pod's StatefulSet would never end: the StatefulSet would create a broken pod again from the
+   * old template. The operator therefore leaves this rollout to Kubernetes.
    */
   | 'Deadlocked';
 
@@ -50,9 +50,9 @@ export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: num
 }
 
 /**
- * Whether the StatefulSet would create this pod again in the old version. That happens if its spec has `type:
- * RollingUpdate` but no `rollingUpdate` block. With N old pods left, the controller then creates the N lowest ordinals
- * from the old revision.
+ * Whether the StatefulSet would create this pod again from the old template. That can happen if its `updateStrategy` has the type
+ * `RollingUpdate` but no `rollingUpdate` block. While N outdated pods are left, Kubernetes then uses the old template for the N lowest
+ * ordinals.
  */
 export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {
   const workload = owners.get(pod)?.workload;

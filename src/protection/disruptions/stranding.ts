@@ -10,7 +10,7 @@ import { claimNames, type Site } from '../proofs/site.ts';
 import type { SuccessorView } from './successor-rules.ts';
 import type { Objection } from './blocker.ts';
 
-// Rules of the gate (gate.ts): after a restart, would the new pod get a node, and start there?
+// Checks whether, after a restart, the new pod would get a node and start there. If not, gate.ts forbids the restart.
 
 interface Obstacle extends Objection {
   /** True if the new pod is sure not to start. False if it may still find another node or volume. */
@@ -143,8 +143,8 @@ function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: S
 }
 
 /**
- * Treats a Node that has not reported any conditions yet as ready. Kubernetes creates every Node with the taint
- * `not-ready`, but the pod that runs on this one shows that it works.
+ * Treats a Node that has not reported any conditions yet as ready, and ignores the taint `not-ready` that Kubernetes puts on every new
+ * Node. The safekeeper's pod already runs on this node, which shows that the node works.
  */
 function unlessUnreported(node: Node): Node {
   if (node.status?.conditions !== undefined) return node;

@@ -9,8 +9,8 @@ import type { Owners } from '../pods/workloads.ts';
 import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
 
-// Rules of the gate: would the new pod be created, and have a working `restore`? In the operator the answer comes from its dry runs. In
-// commands such as `repair` it comes from the findings in the cluster's status.
+// Checks whether, after a restart, the new pod would be created and have a working `restore`. If not, gate.ts forbids the restart. The
+// operator takes the answer from its own dry runs. Commands such as `repair` take it from the findings in the cluster's status.
 
 export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
 
@@ -46,7 +46,7 @@ export const INJECT_RESTORE: Advice = {
 };
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
-/** The first finding that would affect any new pod, or that has one of the reasons in `more`. */
+/** The first finding which says that a new pod might not start, or might not refill its disk. `more` adds further reasons to look for. */
 export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_SUCCESSORS, ...more);
 }

@@ -9,21 +9,21 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 // pod.
 
 /**
- * How long the lock stays valid. It must last until the pod's deletion is accepted, and other admission webhooks can delay a deletion by
- * this long.
+ * How long the lock on removing pods stays valid. The lock must last until the API server has accepted the pod's deletion, and other
+ * admission webhooks can delay a deletion by this long.
  */
 const TURN_MS = 30_000;
 
 /**
- * The UID of the pod that has the turn, and then the UIDs of the pods that are deleted with it. Empty unless this pod's
- * annotation holds a valid turn.
+ * Reads the lock on removing pods from this pod's annotation. Returns the UID of the pod that may be removed, followed by the UIDs of any
+ * pods that are deleted with it. Empty if the annotation is missing or has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
   return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? [uid, ...companions] : [];
 }
 
-/** Another pod that has the turn, and is not terminating yet. */
+/** Another pod that is about to be removed: somebody has taken the lock for its removal, but the pod is not terminating yet. */
 export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | undefined {
   const granted = pods.map((each) => turnOn(each, nowMs)[0]);
   return pods.find(
@@ -32,7 +32,7 @@ export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | un
   );
 }
 
-/** Takes the turn for the pod, and returns the pod as it is now; undefined if somebody else was faster. */
+/** Takes the lock that allows removing this pod. Returns the pod as it is now, or undefined if somebody else was faster. */
 export async function takeTurn(
   client: Pick<KubeClient, 'mergePatch'>,
   pods: readonly Pod[],
@@ -44,12 +44,12 @@ export async function takeTurn(
 }
 
 /**
- * Takes the turn for several pods that are deleted together. Returns the pods as they are now, or none if somebody else
- * was faster. Only the first of them holds the lock. That is enough, because once that pod is terminating, the gate
- * lets nobody else remove a pod.
+ * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or none if somebody else was
+ * faster. The lock is held for the group's first pod only. That is enough, because once that pod is terminating, the rules in gate.ts let
+ * nobody else remove a pod.
  *
- * The annotation works as a lock because everybody writes it to the same pod, the first by name, and only if that pod
- * is unchanged since it was read.
+ * The lock is an annotation. Everybody writes it to the same pod, the cluster's first by name, and only if that pod is unchanged since it
+ * was read. So of two callers at the same time, only one succeeds.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

@@ -18,8 +18,8 @@ import { checkUnidentified } from './unidentified.ts';
 import type { Advice } from '../../domain/advice.ts';
 
 /**
- * A warning begins when a timeline has this many WAL segments, which leaves time to act before safekeepers refuse to
- * copy it.
+ * A finding is reported when a copy of a timeline would have this many WAL segments. That leaves time to act before the timeline reaches
+ * the limit at which safekeepers refuse to copy it.
  */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
 
@@ -71,9 +71,13 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const reason = first === undefined ? 'BudgetRefused' : 'ForeignBudget';
   if (evictionWebhook?.kind === 'Untried' && !isAccepted(spec, { reason }))
     return [
-      finding('Undetermined', 'The operator has not tested yet whether its webhook is asked about evictions.', {
-        text: 'Check again in a moment',
-      }),
+      finding(
+        'Undetermined',
+        'The operator has not tested yet whether the API server sends evictions to its webhook.',
+        {
+          text: 'Check again in a moment',
+        },
+      ),
     ];
   const cause =
     first === undefined
@@ -115,8 +119,8 @@ function checkIds(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports a workload that cannot create one of its pods. Nothing else would show that safekeeper as missing if the
- * operator was installed while the pod was already gone.
+ * Reports a workload that lacks a pod because the API server refuses to create it. If that pod was already gone when the operator was
+ * installed, the operator has never seen its safekeeper, and no other check would notice that it is missing.
  */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
@@ -143,7 +147,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
         finding('DataVolumeUnknown', `Cannot determine the data volume of ${names}.`, {
-          text: 'Name the container safekeeper, give it --datadir with an absolute path, and define the variables of a subPathExpr directly in its env',
+          text: 'Give the container the name safekeeper, and --datadir with an absolute path. If its mount has a subPathExpr, define those variables directly in its env',
         }),
     ),
     ...findingFor(
@@ -155,7 +159,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
           isRefilled
             ? { text: 'Mount a PersistentVolumeClaim at the data directory' }
             : {
-                text: 'Turn on injectRestore and guardRollouts in spec.protection first, because each new pod starts empty. Then mount a PersistentVolumeClaim at the data directory',
+                text: 'Turn on injectRestore and guardRollouts in spec.protection first, because the next step restarts each pod on an empty disk. Then mount a PersistentVolumeClaim at the data directory',
               },
         ),
     ),
@@ -168,8 +172,8 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // Ignore a safekeeper that is down for a planned restart, but only if the cluster had no finding before. That way a
-  // restart never changes the condition `Protected`.
+  // A planned restart must not change the condition `Protected`. So if the cluster had no finding, ignore the safekeeper that is being
+  // restarted. If it had findings, report that safekeeper, because the findings may have vanished together with its pod.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
@@ -220,7 +224,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
   // Report nothing if `restore` can stream the WAL from another safekeeper, because the limit on the number of segments does not apply to
   // streaming.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
-  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks, but one safekeeper can copy at most ${limits.snapshotSegmentCountMax} from another.`;
+  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks. A copy to another safekeeper has to include them, and fails above ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';
   const advice = hasRestore
     ? [
@@ -259,7 +263,7 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so with guardRollouts it would create a broken pod again from the old template, and the rollout would never end.`,
+        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so it would create a deleted pod again from the old template. With guardRollouts, a rollout could then never replace a broken pod.`,
         { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),
@@ -344,13 +348,9 @@ function checkVersions(evidence: Evidence): Finding[] {
       unread.map((id) => surveys.get(id)?.problem).find((problem) => problem !== undefined) ?? 'no response yet';
     const who = all.length === 0 ? 'the safekeepers' : `safekeeper ${unread.join(', ')}`;
     findings.push(
-      finding(
-        'Undetermined',
-        `Cannot determine the version, the use of membership generations and the amount of WAL of ${who}: ${why}.`,
-        {
-          text: 'Check again when the SafekeeperCluster is Ready',
-        },
-      ),
+      finding('Undetermined', `Cannot check ${who} (version, membership generations, amount of WAL): ${why}.`, {
+        text: 'Check again when the SafekeeperCluster is Ready',
+      }),
     );
   }
   return findings;

@@ -29,7 +29,7 @@ export interface Evidence extends RolloutView {
   readonly restarting?: number | undefined;
   readonly networkPolicies?: readonly NetworkPolicy[] | undefined;
   readonly operator?: OperatorImage | undefined;
-  /** The state of the cluster's entry in the webhook that injects `restore`. */
+  /** Whether the webhook is registered to add `restore` to this cluster's pods, and if not, why. */
   readonly registration?: Registration | undefined;
   /**
    * Whether the webhook answers evictions. Absent if the operator's own budget holds evictions back, so that the

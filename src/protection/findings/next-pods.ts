@@ -84,7 +84,7 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
   if (protection?.injectRestore === true && obstacle !== undefined)
     return [
       { text: `The operator does not restart these pods, because ${obstacle}` },
-      restartOne(evidence, 'Restart one, and check again when it is back', pods),
+      restartOne(evidence, 'Restart one pod, and check again when it is back', pods),
     ];
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
   if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
@@ -116,7 +116,10 @@ function checkRegistration(evidence: Evidence): Finding[] {
   return [finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix)];
 }
 
-/** Reports each reason only once, because workloads usually fail in the same way. */
+/**
+ * Reports what the dry runs of the workloads' next pods have found. Each reason is reported only once, because the workloads usually fail
+ * in the same way.
+ */
 function checkAdmission(evidence: Evidence): Finding[] {
   const all = evidence.rehearsals?.flatMap((rehearsal) => judgeAdmission(evidence, rehearsal) ?? []) ?? [];
   return all.filter(({ reason }, index) => all.findIndex((first) => first.reason === reason) === index);
@@ -139,7 +142,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
         'PodRefused',
         `The API server refuses the next pod of ${of} in the operator's dry run: ${admission.message}.`,
         admission.message.includes('exceeded quota')
-          ? { text: 'Raise the quota, or let the pods request less' }
+          ? { text: 'Raise the quota, or lower the resource requests of the pods' }
           : {
               text: "Change the pod template, or the policy that refuses it. If the policy depends on who creates the pod, exempt the operator's service account",
             },
@@ -193,7 +196,7 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
           text: "That container starts as root, because the pod names no user. Set runAsUser to the safekeepers' user",
           action: setting({ runAsUser: NEON_USER }),
         }
-      : { text: "Allow that container, with the operator's image, in the policy" },
+      : { text: "Change the admission policy so that it allows the restore container, which has the operator's image" },
   );
 }
 
@@ -231,7 +234,7 @@ function checkTakenBack(evidence: Evidence): Finding[] {
     finding(
       reason === 'RestoreRefused' ? reason : 'RestoreDoesNotRun',
       `A pod could not start because of its restore container: ${message}.${withheldNote(evidence)}`,
-      { text: 'Correct that. The operator tries again when its image or the spec changes' },
+      { text: 'Correct the cause. The operator adds the container again when the operator image or the spec changes' },
     ),
   ];
 }
@@ -287,7 +290,7 @@ function checkNetwork(evidence: Evidence): Finding[] {
   if (blocking === undefined) {
     const [doubtful] = blockingPeers(networkPolicies, namespace, pods, port);
     if (doubtful === undefined) return [];
-    const message = `Cannot determine whether NetworkPolicy ${doubtful.metadata.name} lets the restore container reach its peers (port ${port}): only a rule for IP addresses or for labels of namespaces could allow that.`;
+    const message = `Cannot determine whether NetworkPolicy ${doubtful.metadata.name} lets the restore container reach its peers (port ${port}): that depends on a rule for IP addresses or namespace labels, which the operator cannot evaluate.`;
     return [finding('Undetermined', message, APPLY_MANIFESTS)];
   }
   const who =
@@ -336,12 +339,16 @@ function checkStarts(evidence: Evidence): Finding[] {
       readinessChangedAtMs(peer) < startedAtMs;
     const missed = proof?.unreached.find(({ url }) => pods.some(wasUp(url)));
     if (missed === undefined) return [];
-    return finding('PeersUnreachable', `${whose} could not reach ${missed.url}, which was ready: ${missed.problem}.`, [
-      {
-        text: 'Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports',
-      },
-      restartOne(evidence, 'Then restart the pod', [pod]),
-    ]);
+    return finding(
+      'PeersUnreachable',
+      `${whose} could not reach ${missed.url}, although that pod was ready: ${missed.problem}.`,
+      [
+        {
+          text: 'Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports',
+        },
+        restartOne(evidence, 'Then restart the pod', [pod]),
+      ],
+    );
   });
   return findings.slice(0, USUAL_MEMBER_COUNT);
 }
@@ -360,7 +367,7 @@ function checkProof(evidence: Evidence): Finding[] {
   if (!hasReachedPeers(evidence)) {
     const own =
       spec.protection?.restartPods === true
-        ? [{ text: 'The operator restarts a pod to test that, at most once a day' }]
+        ? [{ text: 'The operator restarts a pod to test the connection, at most once a day' }]
         : [];
     const later = { text: 'This can be tested only once there is a timeline' };
     const fix = isNewCluster(evidence) ? later : [...own, restart()];

@@ -9,8 +9,8 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
  * Reports `restore` containers from before 0.2.0 in an OrderedReady StatefulSet. They do not know the roster's field `startsLater`, so they
  * would wait for pods that the StatefulSet creates only after their own pod is ready.
  *
- * The operator cannot avoid that wait by marking the later pods as spares in the roster. `restore` of release 0.1.0 would then let the
- * safekeeper start on an empty disk without seals, and a container's report does not show whether it is of 0.1.0 or 0.1.1.
+ * The operator could avoid that wait by saying in the roster that the later pods have no timelines. But `restore` of release 0.1.0 would
+ * then start the safekeeper on an empty disk without sealing its replicas, and the operator cannot tell that release from 0.1.1.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {
@@ -23,7 +23,7 @@ export function checkOrderedStart({ pods, owners, identities }: Evidence): Findi
   return findingFor(pods.filter(wouldWait), (names) =>
     finding(
       'RestoreOutdated',
-      `On an empty disk, the outdated restore container of ${names} would wait for pods that the OrderedReady StatefulSet creates only after it.`,
+      `On an empty disk, the outdated restore container of ${names} would wait for later pods, which the OrderedReady StatefulSet creates only when that container has finished.`,
       APPLY_PATCHES,
     ),
   );

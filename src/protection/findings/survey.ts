@@ -3,7 +3,7 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import { walPageMagic } from '../../safekeeper/wal/wal-page.ts';
 
-/** What a running safekeeper reports that matters for restoring its replicas. */
+/** The facts about one running safekeeper that decide whether lost replicas could be restored. */
 export interface Survey {
   readonly dataDirectory?: string | undefined;
   /** Whether the safekeeper lacks the API that Neon added in July 2025. */

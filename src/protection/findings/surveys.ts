@@ -5,13 +5,14 @@ import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
 /**
- * The pause between surveys grows by this much for each timeline, because a survey transfers about 1.5 KiB for each.
+ * The pause before a safekeeper is asked again for its settings and timelines grows by this much for each of its timelines. The reason is
+ * that each timeline adds about 1.5 KiB to the response.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 
 /**
- * The last {@link Survey} of each safekeeper. Surveys run one at a time and in the background, so that they do not
- * delay updates of the PodDisruptionBudget.
+ * Asks each safekeeper for its settings and timelines, and keeps the last result (a {@link Survey}). The safekeepers are asked one at a
+ * time and in the background, so that this does not delay updates of the PodDisruptionBudget.
  */
 export class Surveys {
   readonly results = new Map<number, Survey>();

@@ -8,7 +8,7 @@ import type { Advice } from '../../domain/advice.ts';
 
 /** A pod counts as down only after this time. Until then it may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
-/** The most pods that the finding names. More commands would not fit into it. */
+/** The most pods that the finding names. Its advice has one command for each pod, and the length of that advice is limited. */
 const PODS_SHOWN = 3;
 
 /**

@@ -32,7 +32,7 @@ const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
  * safekeepers, in clusters of three.
  */
 const POLICY_BYTES_MAX = 512 * 1024;
-/** The first line of each expression, which names its cluster and safekeeper. */
+/** Matches the comment in the first line of each of the policy's CEL expressions. It names the expression's cluster and safekeeper. */
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
 const APPLY = { fieldManager: MANAGED_BY, force: true };
 

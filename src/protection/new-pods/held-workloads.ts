@@ -20,8 +20,8 @@ type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatc
 export class HeldWorkloads {
   private readonly options: Options;
   /**
-   * Monotonic time until which workloads are made to retry. Undefined from the start of a webhook outage until the
-   * first call of `wake` after it.
+   * Monotonic time until which the operator keeps prompting workloads to create their missing pods. It is cleared when the webhook goes
+   * down, and set by the first call of `wake` after the webhook is back.
    */
   private untilMs: number | undefined;
   private nextMs = -Infinity;

@@ -107,8 +107,8 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // Compare the admission policy with what it should be whenever the results of the dry runs change. That is how the operator notices
-      // that somebody has deleted the policy.
+      // Check the stored MutatingAdmissionPolicy again whenever a dry run shows that the policy has begun or stopped adding `restore`. That
+      // is how the operator notices that somebody has deleted the policy.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),

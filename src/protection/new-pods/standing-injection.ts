@@ -14,8 +14,8 @@ import { dryRunName } from '../proofs/dry-run.ts';
 import { BY_POLICY } from '../webhook/admit.ts';
 import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '../webhook/cel.ts';
 
-// Builds the expressions of the admission policy. For each safekeeper, one expression adds to its next pod what the
-// webhook would add. The API server evaluates them itself, so they work while no operator runs.
+// Builds the CEL expressions of the MutatingAdmissionPolicy. There is one for each safekeeper, and it adds `restore` to that safekeeper's
+// next pod, as the webhook would. The API server evaluates the expressions itself, so they work while no operator runs.
 
 /**
  * The admission policy's expression for each safekeeper id. The value `Keep` means that the expression which is already in the policy
@@ -80,8 +80,8 @@ function expressionFor(evidence: Evidence, discovery: PodDiscovery, pod: Pod, im
 }
 
 /**
- * The condition that matches the pod's replacement: by name, or by ReplicaSet for a Deployment, whose pod has no name
- * yet.
+ * A CEL condition that matches the pod which will replace `pod`. It compares the pod's name. A Deployment's pod has no name yet during
+ * admission, so for such a pod it compares the name of the ReplicaSet that owns it.
  */
 function isSuccessorOf(pod: Pod): string {
   const { kind, name } = workloadOf(pod) ?? {};

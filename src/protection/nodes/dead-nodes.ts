@@ -80,8 +80,8 @@ export class DeadNodes {
   private readonly surroundings = new Map<number, Recent<Surroundings>>();
   private readonly recent;
   /**
-   * Monotonic time of the decision for a new volume. Before the claim is deleted, the other safekeepers' timelines must
-   * have been read after this time.
+   * Monotonic time at which the operator decided on a new volume. Before it deletes the old claim, the operator reads the other
+   * safekeepers' timelines again, and only reads after this time count.
    */
   private decidedAtMs: number;
 
@@ -309,9 +309,9 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * What the status should store as the decision for a new volume, after this step. A finished decision is kept, because
- * its time limits how soon the next volume may be replaced. A withdrawn decision is dropped, because it has changed
- * nothing.
+ * The decision for a new volume that the status should store after this step. A decision stays stored after the replacement has finished,
+ * because the limit of one replacement an hour is counted from it. A decision that is refused before anything was deleted is removed, so
+ * that it does not count toward that limit.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

@@ -43,12 +43,12 @@ export interface Surroundings {
   readonly podCount?: number | undefined;
   /** The pod's claims other than the one with the safekeeper's data, unless they are being deleted. */
   readonly otherClaims: readonly Claim[];
-  /** Nodes that the new pod may fit on, and the pods on them. */
+  /** The nodes that the new pod may fit on. `neighbours` has the pods that run on those nodes. */
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
   /**
-   * Pods that `ClusterView` leaves out, but that may still hold a claim. `ended` has the cluster's own pods that have
-   * ended, and the next field has the namespace's unrelated pods.
+   * Pods that `ClusterView` leaves out, but that may still use a claim and so block its deletion. `ended` has the safekeeper pods that have
+   * ended, and `foreign` has the pods of the namespace that do not belong to this cluster.
    */
   readonly ended: readonly Pod[];
   readonly foreign: readonly Pod[];

@@ -20,8 +20,8 @@ export interface PodKeeperOptions extends WakeUps {
 }
 
 /**
- * Keeps Kubernetes from evicting pods from a dead node, if they could not move to another node anyway. The tolerations
- * for that are added in advance, because the operator may die with the node.
+ * Adds tolerations that keep Kubernetes from evicting a safekeeper's pod from a dead node, if the pod could not move to another node
+ * anyway. The tolerations are added while the node is still healthy, because the operator's own pod may die with that node.
  */
 export class PodKeeper {
   private readonly client: PodKeeperOptions['client'];

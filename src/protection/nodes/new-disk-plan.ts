@@ -36,8 +36,8 @@ export type DiskWrite =
   | { readonly kind: 'Retain'; readonly volume: PersistentVolume }
   | { readonly kind: 'DeleteClaim'; readonly claim: Claim }
   /**
-   * How the pod is removed. `Force` is used if no kubelet will confirm that it has ended. `Evict` is used if it may be
-   * serving, so that the budget has to allow it.
+   * Removes the pod. `how` is `Force` if the node's kubelet is down, and so will never confirm that the pod has ended. It is `Evict` if the
+   * safekeeper may be serving, so that the PodDisruptionBudget can refuse the removal.
    */
   | { readonly kind: 'DeletePod'; readonly pod: Pod; readonly how: 'Delete' | 'Force' | 'Evict' }
   | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
@@ -81,7 +81,7 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
 function decide(facts: DiskFacts): DiskStep {
   const { view, id, claim, operator, acceptsLoss, nowMs } = facts;
   const [pod] = podsOf(view, id);
-  if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
+  if (pod === undefined) return refuse(`no pod is known to run safekeeper ${id}`);
   if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
   const objection =
     objectionOf(whyNotOurs(facts, claim)) ??
@@ -105,8 +105,8 @@ function decide(facts: DiskFacts): DiskStep {
 }
 
 /**
- * When the delay of `replaceVolumesAfter` ends; NaN while the safekeeper may still be running. If the node is back, it
- * first gets time to start the pod.
+ * The time at which the delay of `replaceVolumesAfter` ends; NaN while the safekeeper may still be running. If the node has come back, the
+ * delay is extended, to give the node time to start the pod.
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
@@ -165,8 +165,8 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // `whyIndispensable` and `successorProblem` are checked here as well as in gate.ts, because the gate can be asked only about an existing
-  // pod, and the safekeeper may have none.
+  // `blockersOf` (gate.ts) also checks whether timelines need the disk, and whether the new pod would be refilled. Both are checked here
+  // too, because `blockersOf` needs an existing pod, and the safekeeper may have none.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(successorProblem) ??
@@ -223,7 +223,7 @@ function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
 
-/** Why the operator leaves the replacement to a person. */
+/** Why the operator does not replace the volume by itself now. Undefined if a person has asked for it with `repair --new-disk`. */
 function whyNotAlone(facts: DiskFacts): string | undefined {
   const { view, id, operator, volume, nodes } = facts;
   if (operator === undefined) return undefined;
@@ -280,14 +280,14 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
 }
 
 /**
- * Applies the limit of one replacement an hour. It is skipped if the disk is gone with its machine, as in the upgrade
- * of a node pool, because waiting saves nothing then.
+ * Why the replacement has to wait for the limit of one replacement an hour. The limit does not apply if the disk is gone with its machine,
+ * as in the upgrade of a node pool, because waiting cannot bring such a disk back.
  */
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;
   if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
-  // A `repair --new-disk` that has stopped halfway on this same claim does not count toward the limit, so that the
-  // operator can finish it.
+  // Do not count an interrupted `repair --new-disk` for this same claim toward the hourly limit, so that the operator can finish what the
+  // command began.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,

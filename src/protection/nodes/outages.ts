@@ -28,7 +28,7 @@ interface Watch {
   readonly node: Recent<NodeReading>;
   heard?: Heard;
   turn: number;
-  /** Monotonic time of the next probe. Infinity while a probe runs. */
+  /** Monotonic time of the next search for signs that the safekeeper still runs. Infinity during such a search. */
   dueMs: number;
 }
 
@@ -50,8 +50,8 @@ export class Outages {
   }
 
   /**
-   * Returns where each safekeeper last ran, and the current outages. Probes run in the background, so that an address
-   * which hangs does not delay updates of the PodDisruptionBudget.
+   * Returns where each safekeeper last ran, and the current outages. The searches for signs that a safekeeper still runs are made in the
+   * background, so that a request which hangs does not delay updates of the PodDisruptionBudget.
    */
   async update(view: ClusterView, cluster: ScannedCluster, signal: AbortSignal) {
     const [places, outages]: [Place[], Outage[]] = [[], []];
@@ -75,15 +75,15 @@ export class Outages {
     return { places, outages };
   }
 
-  /** Probes now, and returns whether the safekeeper gave no sign of life. */
+  /** Looks once more for signs that the safekeeper still runs, and returns true if there is clearly none. */
   async confirmSilence(id: number, view: ClusterView, cluster: ScannedCluster, signal: AbortSignal): Promise<boolean> {
     const watch = this.watches.get(id);
     return watch !== undefined && (await this.probe(watch, view, cluster, signal)).kind === 'Silent';
   }
 
   /**
-   * Adds the node to the stored location of a safekeeper, which lacks it if the pod never got an IP address. If the pod cannot be
-   * scheduled, the node of its local volume is used.
+   * Fills in the node on which a safekeeper last ran, if the status has not stored it because the pod never got an IP address. If the pod
+   * cannot be scheduled, the node of its local volume is used.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
@@ -210,8 +210,8 @@ function whileUp(
 }
 
 /**
- * Adds the result of the last probe for signs of life. If there is no clear result, for example after a restart of the
- * operator, the earlier result in the status stays.
+ * Adds to the outage whether the safekeeper has shown a sign that it still runs. If the last search for such signs had no clear result, or
+ * none has run since the operator started, the result that the status already has is kept.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

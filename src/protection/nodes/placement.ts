@@ -15,7 +15,7 @@ export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
 
 export interface NoPlace {
   readonly why: string;
-  /** The finding that a person may accept in order to go on anyway. */
+  /** The finding that the new pod would cause. A person can add it to `acceptedFindings` to get the new volume anyway. */
   readonly finding?: 'MajorityOnOneNode' | 'MajorityInOneZone';
 }
 
@@ -74,10 +74,9 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the old claim may be deleted although no node fits the new pod yet. With an autoscaler that is necessary, because it adds no node
- * for a pod whose claim ties the pod to the old node. Without an autoscaler the old claim is kept, since its disk may return, unless the
- * old node is known to be gone. The answer is also no if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node
- * to be used.
+ * Whether the old claim may be deleted although no node fits the new pod yet. That is allowed in two cases. Either there is an autoscaler,
+ * which adds no node as long as the old claim ties the pod to the old node. Or the old node is known to be gone, so that its disk will not
+ * return. It is never allowed if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node to be used.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -98,8 +97,8 @@ function namesItsNode({ spec }: Pod): boolean {
 
 /**
  * Keeps the new pod off the other safekeepers' nodes by a topology spread constraint instead of by node names, because Karpenter adds no
- * node for a pod whose affinity names nodes. This is done only if both ways exclude the same nodes. They may not, because the constraint
- * does not see a safekeeper that has no pod.
+ * node for a pod whose affinity names nodes. The constraint is used only if it excludes the same nodes as the names would. It does not if
+ * another safekeeper has no pod at the moment, because the constraint counts only pods.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const { view, id, nodes } = facts;
@@ -171,7 +170,7 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   };
 }
 
-/** The nodes of all other safekeepers. That includes spares, which get timelines later, and pods without a known id. */
+/** The nodes of all other safekeepers. That includes safekeepers that have no timelines yet, and pods whose safekeeper id is not known. */
 function nodesOfOthers({ view, id }: DiskFacts): string[] {
   const staying = (view.status.safekeepers ?? []).flatMap((each) => (isReplaced(view, each.id) ? [] : each.id));
   return [
@@ -199,7 +198,7 @@ function classOf({ classes }: DiskFacts, { spec }: Claim) {
   return classes.find(({ metadata }) => metadata.name === spec.storageClassName);
 }
 
-/** Whether a new local volume would be bound before the pod is scheduled. The volume then decides the node. */
+/** Whether a new local volume would be bound before the pod is scheduled. The pod would then have to run wherever that volume is. */
 function bindsAtOnce(facts: DiskFacts, claim: Claim): boolean {
   const isLocal = nodeOfVolume(facts.volume, facts.nodes) !== undefined;
   return isLocal && classOf(facts, claim)?.volumeBindingMode !== 'WaitForFirstConsumer';

@@ -19,8 +19,8 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 // Chooses the advice for a person whose safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
 
 /**
- * What is known about one outage. Fields that the operator may not read are undefined. Without `replaceVolumesAfter` it
- * may not read `surroundings`.
+ * What is known about one safekeeper whose node is down. A field is undefined if the operator lacks the permission to read it. The operator
+ * gets the permissions for `surroundings` only with `replaceVolumesAfter`.
  */
 export interface OutageFacts {
   readonly outage: Outage;
@@ -41,8 +41,8 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds a remedy to each outage. People are advised to give up only one disk at a time, because any disk that returns
- * may bring the missing commits back.
+ * Adds to each outage what a person should do about it. Giving up a disk is advised for only one safekeeper at a time, because any other
+ * disk may still return and bring the missing commits back.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -50,8 +50,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // Advise giving up the disk of a pod that would really be created again. An `OrderedReady` StatefulSet creates no pod
-  // while an earlier one is down.
+  // Of the disks that could be given up, advise the first one whose pod would really be created again. An `OrderedReady` StatefulSet does
+  // not create a pod while a pod with a lower ordinal is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -141,8 +141,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
 }
 
 /**
- * Detects a deadlock. A new volume waits until all other safekeepers are repaired. But one of those repairs waits for
- * an earlier pod of an `OrderedReady` StatefulSet, which is down.
+ * Whether a safekeeper's repair has to wait for a pod that is down, because that pod has a lower ordinal in an `OrderedReady` StatefulSet.
+ * This is a deadlock: the pod that is down gets a new volume only after all other safekeepers are repaired.
  */
 function isRepairOutOfOrder(view: Evidence): boolean {
   return view.identities
@@ -151,8 +151,8 @@ function isRepairOutOfOrder(view: Evidence): boolean {
 }
 
 /**
- * Detects a deadlock. A new volume waits until the other safekeepers' sealed replicas are replaced. But the restart
- * that replaces them waits until all other safekeepers are up.
+ * Whether a running safekeeper has sealed replicas. While another safekeeper is down, this is a deadlock. The sealed replicas are repaired
+ * only when all other safekeepers are up, and the safekeeper that is down gets a new volume only after that repair.
  */
 function hasSeals(view: Evidence): boolean {
   return view.pods.some(
@@ -170,8 +170,8 @@ function isLasting(view: Evidence, outage: Outage): boolean {
 }
 
 /**
- * Names the finalizer that holds up the deletion of the pod or the claim. Even a forced deletion removes no finalizer.
- * The claim's `pvc-protection` is ignored, because it ends with the pod.
+ * Names the finalizer that holds up the deletion of the pod or the claim. Even a forced deletion removes no finalizer. The claim's
+ * finalizer `pvc-protection` is ignored, because Kubernetes removes it as soon as the pod is gone.
  */
 function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | undefined {
   const forced = podsOf(view, outage.safekeeper).filter(({ metadata }) => metadata.deletionGracePeriodSeconds === 0);
@@ -191,16 +191,16 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether the pod is probably just restarting, although its node's state is `Unknown`. That is the state if the operator may not read
- * Nodes. It then assumes a dead node only if the scheduler reports that the pod waits for the node of its volume.
+ * Whether the pod is probably just restarting, in the case that the operator may not read Nodes (the state `Unknown`). Without that
+ * permission, the operator assumes a dead node only if the scheduler reports that the pod waits for the node that has its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);
 }
 
 /**
- * Whether the pod could move with its volume. A network volume stays attached to a NotReady node until that is tainted
- * as out of service.
+ * Whether the pod has a network volume, and so could move from its NotReady node to another node. For that, somebody has to taint the node
+ * as out of service, because the volume stays attached to the node until then.
  */
 function canMove({ outage, disk, surroundings }: OutageFacts): boolean {
   const spec = disk?.volume?.spec;

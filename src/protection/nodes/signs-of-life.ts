@@ -8,9 +8,9 @@ import type { ScannedCluster } from '../scanned-cluster.ts';
 /** The result of looking for signs of life. `Unclear` means that a peer could not be asked. */
 export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: 'Alive'; readonly sign: string };
 
-/** How many timelines one probe reads. Successive probes cycle through all of them. */
+/** How many timelines are read in one search for signs that a safekeeper still runs. Successive searches cycle through all timelines. */
 export const SAMPLE_SIZE = 16;
-/** A probe reads each timeline twice, this long apart, to see whether `peer_horizon_lsn` advances. */
+/** Each timeline is read twice, this long apart. If its `peer_horizon_lsn` has advanced, all its members are still acknowledging WAL. */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
@@ -46,8 +46,8 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // Ignore a `peer_horizon_lsn` that `restore` has lowered to test whether a compute is alive. Such a value rises again
-  // without any acknowledgement from this safekeeper.
+  // A rising `peer_horizon_lsn` shows that this safekeeper acknowledges WAL. The exception is a value that `restore` has lowered on
+  // purpose, to test whether a compute is alive (`isProbed`). Such a value rises again without any acknowledgement from this safekeeper.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,

@@ -15,8 +15,8 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
 }
 
 /**
- * Why the new pod might not be refilled, as the operator judges it: it requires a successful dry run. While the
- * safekeeper has no pod, the dry run of any workload counts.
+ * Why the safekeeper's new pod might not refill its empty disk. The operator asks this before it replaces a volume by itself, and requires
+ * a dry run in which the new pod got `restore`. If the safekeeper has no pod now, a dry run for any other safekeeper is enough.
  */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;

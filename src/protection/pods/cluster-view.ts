@@ -13,13 +13,13 @@ import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 export interface ClusterView {
   readonly name: string;
   readonly namespace: string;
-  /** Absent for a cluster that `check` only proposes. */
+  /** The UID of the SafekeeperCluster. Absent for a cluster that `check` only proposes. */
   readonly uid?: string | undefined;
   readonly spec: ClusterSpec;
   readonly status: SafekeeperClusterStatus;
   readonly identities: readonly Identity[];
   readonly pods: readonly Pod[];
-  /** The last decision of `repair --new-disk`, however old. */
+  /** The last decision for a new volume that a person has made with `repair --new-disk`, however old that decision is. */
   readonly orderedDisk?: OrderedDisk | undefined;
 }
 
@@ -49,7 +49,10 @@ export function needsPermission({ spec: { protection }, pods }: ClusterView): bo
   return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
 }
 
-/** The safekeepers that timelines depend on: not those that were replaced, drained or never used. */
+/**
+ * The ids of the safekeepers that timelines depend on. Two kinds are left out: a safekeeper that was replaced or declared gone and does not
+ * respond, and, in a cluster of more than three, a safekeeper that has no timelines and has lost none.
+ */
 export function neededIds(view: ClusterView): number[] {
   const { safekeepers = [] } = view.status;
   const hasSpares = safekeepers.length > USUAL_MEMBER_COUNT;
@@ -77,7 +80,10 @@ export function isVerified(view: ClusterView, pod: Pod): boolean {
   return isServing(view, pod) && entryOf(view, pod)?.verified === true;
 }
 
-/** Whether the pod's label says that its current process has been verified. */
+/**
+ * Whether the pod has the label `verified`, and has not restarted since it got that label. The label means that the safekeeper was seen
+ * with all its replicas.
+ */
 export function wasVerified(view: ClusterView, pod: Pod): boolean {
   const restarts = Number(pod.metadata.annotations?.[podMarks.verifiedAfter] ?? 0);
   return isLabelled(view, pod, 'verified') && restarts === restartsOf(pod);

@@ -13,8 +13,8 @@ import { declaredId, findSafekeeper, flagValue, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
 /**
- * The most bytes that the bad replicas and the decisions of all safekeepers may take in the status: a third of etcd's
- * limit for one object.
+ * The most bytes that the lists `badReplicas` and `acceptedLosses` of all safekeepers together may take in the status. It is a third of
+ * etcd's limit for one object.
  */
 const REPAIR_BYTES_MAX = 512 * 1024;
 
@@ -77,8 +77,9 @@ export function learnIdentities(
 }
 
 /**
- * Shortens each safekeeper's `acceptedLosses`, because the API server refuses a status that is too large. Each safekeeper gets an equal
- * share of the space. A decision that does not fit now is passed to `restore` at a later restart of the pod.
+ * Shortens each safekeeper's `acceptedLosses`, the timelines for which a person has accepted a loss of commits, because the API server
+ * refuses a status that is too large. Each safekeeper gets an equal share of the space. An entry that does not fit now is passed to
+ * `restore` at a later restart of the pod.
  */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
@@ -96,8 +97,8 @@ function bytesOf(value: object): number {
 }
 
 /**
- * Stores an id that a person has written into the pod's annotation, because the next pod will lack that annotation. The
- * disk's content is unknown, so the safekeeper counts as having had timelines.
+ * If a person has written the safekeeper's id into the pod's annotation, stores in the status which pod and claim belong to that id,
+ * because the next pod will lack the annotation. Nobody knows what is on that disk, so the safekeeper is assumed to have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;
@@ -105,8 +106,9 @@ function withStated(identity: Identity, pod: Pod | undefined): Identity {
 }
 
 /**
- * Removes the entries of `acceptedLosses` whose decision is no longer in force. Otherwise, when the pod of a safekeeper that was down
- * starts, `restore` could take a person's consent to an earlier loss as consent to a new one.
+ * Removes outdated entries from `acceptedLosses`, where each entry is a person's consent to a loss of commits on one timeline. An entry is
+ * outdated when the operator is no longer carrying it out. If it stayed, a pod that starts much later could take it as consent to a new
+ * loss.
  */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
@@ -154,8 +156,8 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
 }
 
 /**
- * Derives the safekeeper's id from its pod. It uses `--id` on the command line. Failing that, it looks up the pod's claim and its name or
- * Deployment (see `slotOf`) in `identities`, and returns an id only if exactly one safekeeper matches.
+ * Derives the safekeeper's id from its pod. It uses `--id` on the command line. Failing that, it looks in `identities` for a safekeeper
+ * that has used the same claim, or the same pod name or Deployment, and returns an id only if exactly one safekeeper matches.
  */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
   const declared = declaredId(pod);
@@ -170,8 +172,8 @@ export function identify(pod: Pod, identities: readonly Identity[]): number | un
 }
 
 /**
- * The data directory or user that the pod's safekeeper is known to have. For a new safekeeper it is the value that all
- * others share, if they share one.
+ * The data directory or the user (as `key` says) that the pod's safekeeper had when it last ran. If that is not known, as for a new
+ * safekeeper, it returns the value of the other safekeepers, provided that they all have the same.
  */
 export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
   const id = identify(pod, identities);

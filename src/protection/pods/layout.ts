@@ -20,7 +20,7 @@ export interface LayoutProblem {
   readonly message: string;
 }
 
-/** Matches the program's name when a flag follows it. */
+/** Matches the word `safekeeper` in a command line, if a flag follows it. */
 const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 
 /**
@@ -29,7 +29,7 @@ const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
  */
 const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
 
-// The following results are cached, because every rule asks for them again, and pod objects never change.
+// The results of these functions are cached, because many checks ask for the same result, and a pod object in memory is never modified.
 const commands = remembered(({ command = [], args = [] }: Container) =>
   [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' '),
 );
@@ -43,7 +43,7 @@ export function commandOf(container: Container): string {
   return commands(container, undefined);
 }
 
-/** Whether the spec shows the safekeeper's command line, which a script in the image would hide. */
+/** Whether the container's spec contains the safekeeper's command line. It does not if a script in the image starts the safekeeper. */
 export function showsCommand(container: Container): boolean {
   return SAFEKEEPER_CALL.test(commandOf(container));
 }
@@ -78,8 +78,8 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // Look for assignments only if the script expands the variable. Kubernetes expands $(NAME) before the script runs,
-    // so no assignment affects it.
+    // A shell script may assign another value to $NAME or ${NAME}, so the value in `env` cannot be trusted then. $(NAME) is safe from that,
+    // because Kubernetes expands it before the script runs.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });
@@ -114,7 +114,10 @@ export function subPathVariables({ subPathExpr = '' }: VolumeMount): string[] {
   return [...subPathExpr.matchAll(/\$\(([^)]+)\)/g)].map(([, name = '']) => name);
 }
 
-/** Whether the variable refers to no other one, so that copying it to another container gives the same value. */
+/**
+ * Whether the variable is defined in the container's `env`, and refers to no other variable. Only then does a copy of the definition give
+ * the same value in another container.
+ */
 function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
   const variable = env.findLast((each) => each.name === name);
   return variable !== undefined && variable.value?.includes('$(') !== true;
@@ -131,7 +134,10 @@ export function readLayout(pod: Pod, reported: string | undefined): Result<Layou
 function findLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
   const container = findSafekeeper(pod);
   if (container === undefined)
-    return err({ reason: 'DataVolumeUnknown', message: "the safekeeper's container cannot be told from the others" });
+    return err({
+      reason: 'DataVolumeUnknown',
+      message: "it is not clear which of the pod's containers runs the safekeeper",
+    });
   const paths = [flagValue(container, '-D|--datadir'), reported].filter((path) => path !== undefined);
   const directories = paths.filter((path) => posix.isAbsolute(path));
   for (const dataDirectory of directories) {

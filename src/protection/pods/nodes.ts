@@ -25,9 +25,7 @@ const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
 /** `Cordoned` means that the node is cordoned but still up, so its kubelet reports. */
 export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
 
-/**
- * The node's state, and since when it has had it. `sinceMs` is wall time, and NaN where Kubernetes does not store it.
- */
+/** The node's state, and the wall time at which that state began. `sinceMs` is NaN if the Node does not show that time. */
 export function stateOf(node: Node | undefined): { readonly state: NodeState; readonly sinceMs: number } {
   if (node === undefined) return { state: 'Deleted', sinceMs: Number.NaN };
   const taint = node.spec?.taints?.find(({ key }) => key === OUT_OF_SERVICE);

@@ -22,7 +22,7 @@ export function whyNotRestartable(view: ClusterView, pod: Pod): { message: strin
   return findRestore(pod) === undefined || readsRoster(pod)
     ? undefined
     : {
-        message: "its restore container does not read the operator's annotation",
+        message: "its restore container does not read the operator's annotation, which names the replicas to repair",
         advice: { text: 'With spec.protection.injectRestore on, take that container out of the pod template' },
       };
 }

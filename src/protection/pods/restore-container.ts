@@ -19,10 +19,9 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the
- * first ConfigMap, and no pod may have to wait until the operator creates one. They come before the roster in the
- * volume: of two sources with the same key the later one wins, and whoever can write a ConfigMap must not be able to
- * replace the roster.
+ * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the first ConfigMap, and a
+ * pod must never wait for the operator to create a ConfigMap. They are listed before the roster, because the later source wins if two
+ * sources have the same key. Otherwise anybody who can write a ConfigMap could replace the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */

@@ -14,8 +14,8 @@ const ANNOTATION_BYTES_MAX = 256 * 1024;
 const RESERVED_BYTES = 16 * 1024;
 
 /**
- * The pod's roster: what its `restore` container needs to know about the cluster. The webhook passes no `workload`,
- * because it does not read it.
+ * Builds the pod's roster: what its `restore` container needs to know about the cluster. `workload` is the pod's StatefulSet or Deployment.
+ * It is absent in calls from the webhook, which does not read workloads.
  */
 // oxlint-disable-next-line complexity
 export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
@@ -75,9 +75,9 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * The roster that the admission policy gives a pod which replaces this one while no operator runs. It has only facts
- * that will still be true then. So it names peers by DNS, and has no timelines, which `restore` reads from the ledger
- * instead.
+ * The roster for a pod that replaces `pod` while no operator runs. The operator stores this roster in advance in the
+ * MutatingAdmissionPolicy, so it may contain only facts that stay true. It therefore names peers by DNS, and lists no timelines; `restore`
+ * reads those from the ledger instead.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {
@@ -91,9 +91,9 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Shortens the roster's lists of timelines until it fits into the pod's annotations. `restore` can still read the
- * positions of the omitted timelines from the ledger's ConfigMaps. If an omitted timeline needs a repair, it gets one
- * at a later restart. Timelines on which a person has decided are omitted last, each together with its decision.
+ * Drops timelines from the roster until the roster fits into the pod's annotations. `restore` can still read the positions of dropped
+ * timelines from the ledger's ConfigMaps. If a dropped timeline needs a repair, it is repaired at a later restart. Timelines for which a
+ * person has accepted a loss of commits (`acceptedLosses`) are dropped last.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);
@@ -124,7 +124,7 @@ function fitInto({ metadata }: Pod, roster: Roster): Roster {
 /** The address at which other pods reach this one. */
 export function addressOf(pod: Pod | undefined, namespace: string, discovery: PodDiscovery): RosterPeer {
   if (pod === undefined) return {};
-  // Use the IP address for HTTP. Only certificates need host names.
+  // With plain HTTP, put the pod's IP address into the URL. A host name is needed only with HTTPS, to match the certificate.
   if (discovery.scheme === 'HTTP') return { url: urlOf(pod, namespace, { ...discovery, host: undefined }) };
   return { url: urlOf(pod, namespace, discovery), ip: pod.status?.podIP };
 }

@@ -15,9 +15,9 @@ import type { Pod } from './pod.ts';
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
- * A topology spread constraint that allows one pod on each node. As long as there are fewer nodes than `minDomains`,
- * Kubernetes counts the skew from zero, so a second pod would exceed `maxSkew`. An anti-affinity is not used, because
- * it would also restrict the other pods.
+ * A topology spread constraint that allows one safekeeper pod on each node. Because `minDomains` exceeds the number of nodes, Kubernetes
+ * compares each node's pod count with zero, so a second pod on a node would exceed `maxSkew`. A required anti-affinity is not used, because
+ * it would also restrict where the other safekeepers' pods may go.
  */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
@@ -56,8 +56,8 @@ export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
 }
 
 /**
- * The claims that may be empty, and whose new pod has no node yet. A pod that uses one must not be created without the
- * webhook.
+ * The names of the claims that are being replaced by empty ones, until a suitable new pod is scheduled. A pod that uses such a claim must
+ * not be created without the webhook, which adds `restore` and the nodes to avoid.
  */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>
@@ -66,8 +66,8 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
 }
 
 /**
- * The decisions for new disks that apply to this pod. Their `avoidNodes` is extended by the nodes of peers whose pods
- * were created after the decision.
+ * The decisions for a new volume that apply to this pod. Another safekeeper's pod may have been created since a decision was made, so the
+ * nodes of such pods are added to the decision's `avoidNodes`.
  */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {

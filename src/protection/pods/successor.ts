@@ -9,8 +9,8 @@ const CONTROLLER_LABEL =
 const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
 
 /**
- * The pod that would be sent to the API server to replace this one. Without a workload it is assumed to have the same
- * spec.
+ * The pod that the workload's controller would create to replace `pod`. If there is no workload, the new pod is assumed to have the same
+ * spec as `pod`.
  */
 export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
   const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;

@@ -21,7 +21,10 @@ export function workloadType(kind: string): ResourceType<Workload> {
   return { group: 'apps', version: 'v1', plural: `${kind.toLowerCase()}s`, kind, namespaced: true };
 }
 
-/** Whether the pod's StatefulSet creates the pod for `slot` (see `slotOf`) only when this pod is ready. */
+/**
+ * Whether the pod that `slot` names, such as `pod/sk-2`, is created only when `pod` is ready. That is so if it has a higher ordinal in the
+ * same `OrderedReady` StatefulSet.
+ */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
   const [, set, ordinal] = /^pod\/(.+)-(\d+)$/.exec(slot ?? '') ?? [];

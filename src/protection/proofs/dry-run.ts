@@ -7,7 +7,7 @@ import { type Pod, PODS } from '../pods/pod.ts';
 import { BY_POLICY, type DryRunOrder, ECHO } from '../webhook/admit.ts';
 import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 
-/** What the API server would do with a pod. */
+/** What the API server would do with a request to create a pod, as a dry run has shown. */
 export type Admission =
   /**
    * The pod would be admitted. `pod` is the pod as the API server has returned it. It is undefined if a full quota refused the dry run, but

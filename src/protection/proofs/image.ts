@@ -42,7 +42,7 @@ export async function findMissingPullSecret(
   return needed[0];
 }
 
-/** Reads a Secret. One that the operator may not read is assumed to exist. */
+/** Reads a Secret; undefined if it does not exist. If the operator may not read the Secret, it is assumed to exist. */
 async function readSecret(client: Client, namespace: string, name: string, signal: AbortSignal) {
   try {
     return await client.get(SECRETS, { namespace, name }, signal);

@@ -25,7 +25,7 @@ export const NETWORK_POLICIES: ResourceType<NetworkPolicy> = {
   namespaced: true,
 };
 
-/** The other end of a connection. */
+/** The pod at the other end of a connection to or from a safekeeper's pod, as NetworkPolicies see it. */
 export interface Party {
   readonly namespace: string;
   readonly labels: Labels;
@@ -39,8 +39,8 @@ export interface Party {
 const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 
 /**
- * The NetworkPolicies that block the connection; empty if any policy allows it. A named port is looked up in `pod`,
- * which stands for any safekeeper.
+ * The NetworkPolicies that block the connection between `pod` and `party`; empty if any policy allows it. If a policy gives a port by name,
+ * the name is looked up in `pod`, on the assumption that all safekeepers name their ports alike.
  */
 export function blockingPolicies(
   policies: readonly NetworkPolicy[],

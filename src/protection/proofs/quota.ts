@@ -47,8 +47,8 @@ function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
 }
 
 /**
- * Whether the quota's scopes include the pod. Safekeepers are assumed to have no deadline and no affinity to other
- * namespaces, and scopes for claims are taken not to apply.
+ * Whether the ResourceQuota's scopes include the pod. The pod is assumed to have no `activeDeadlineSeconds`, and no affinity to pods in
+ * other namespaces. A scope that is meant for PersistentVolumeClaims never includes it.
  */
 function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));

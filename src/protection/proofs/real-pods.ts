@@ -6,7 +6,7 @@ import { findRestore } from '../pods/layout.ts';
 import { NO_POLICIES } from './asker.ts';
 import type { Rehearsal } from './rehearsals.ts';
 
-/** The message with which dry runs are refused now, and since when. */
+/** Tracks with which message the API server refuses the dry runs of new pods, and since when. Undefined if it does not refuse them. */
 export function followRefusal(
   before: RefusedDryRun | undefined,
   rehearsals: readonly Rehearsal[] | undefined,

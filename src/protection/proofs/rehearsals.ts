@@ -27,7 +27,7 @@ export interface Rehearsal {
   readonly missingPullSecret?: string | undefined;
   /** A missing ConfigMap, Secret or key without which the new pod would not start. */
   readonly missingReference?: string | undefined;
-  /** A ConfigMap or Secret that the operator may not read. */
+  /** A ConfigMap or Secret that the new pod needs, but that the operator may not read, so that its existence is unknown. */
   readonly unreadReference?: string | undefined;
 }
 
@@ -76,7 +76,7 @@ export function admittedImage(rehearsals: readonly Rehearsal[], image: string): 
   return admitted.map(findRestore)[0]?.image ?? image;
 }
 
-/** Whether the admission policy has added `restore` in the last dry run. Undefined if that dry run returned no pod. */
+/** Whether the MutatingAdmissionPolicy has added `restore` to the pod in the last dry run. Undefined if that dry run returned no pod. */
 export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined {
   const pod = admission?.kind === 'Admitted' ? admission.pod : undefined;
   return pod === undefined ? undefined : podMarks.injectedBy in (pod.metadata.annotations ?? {});
@@ -124,7 +124,10 @@ function hasAllPods(view: ClusterView): boolean {
   return neededIds(view).every((id) => view.pods.some((pod) => idOf(view, pod) === id));
 }
 
-/** The results as text for comparison, without the parts of a pod in which the API server generates names and times. */
+/**
+ * The results of the dry runs as one string, to notice when they change. The string leaves out the parts of a pod that differ in every dry
+ * run, because the API server generates names and times there.
+ */
 function resultsOf(entries: readonly Entry[]): string {
   return JSON.stringify(
     entries.map(({ rehearsal }) => [rehearsal, hasPolicyMatched(rehearsal)]),
@@ -147,8 +150,8 @@ export class Rehearsals {
   }
 
   /**
-   * Returns the results that are known now, and begins the dry runs that are due. `operator` is undefined while its
-   * webhook is not registered.
+   * Returns the results that are known now, and begins the dry runs that are due. `operator` is the image that the webhook injects; it is
+   * undefined while the webhook is not registered.
    */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);

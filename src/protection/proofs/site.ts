@@ -24,7 +24,7 @@ export interface Site {
   /** The new pod's claims, by name. */
   readonly claims: ReadonlyMap<string, Claim | 'Missing'>;
   readonly volumes: readonly PersistentVolume[];
-  /** The other pods of the cluster and of the node. */
+  /** The other safekeeper pods of this SafekeeperCluster, and all other pods on this pod's node. */
   readonly neighbours: readonly Pod[];
   /** Pods that the scheduler has not placed on a node yet. They could take the place that this pod leaves. */
   readonly unscheduled: readonly Pod[];

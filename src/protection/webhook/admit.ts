@@ -14,7 +14,7 @@ export interface PodMutation {
   /** JSON Patch. */
   readonly patch: readonly object[];
   readonly warning?: string;
-  /** Set only for a dry run with the order `Echo`. */
+  /** The message with which the webhook refuses the pod. Set only if the operator's own dry run has asked for a refusal (`Echo`). */
   readonly refusal?: string;
 }
 
@@ -27,8 +27,8 @@ export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 export const ECHO = 'safekeeper-operator has received this dry run';
 
 /**
- * The value of `podMarks.injectedBy` on a pod that got `restore` from the admission policy, and that the webhook has
- * not seen.
+ * The value of the annotation `podMarks.injectedBy` on a pod that got `restore` from the MutatingAdmissionPolicy. If the webhook is then
+ * called for the pod, it overwrites this value.
  */
 export const BY_POLICY = 'Policy';
 

@@ -33,7 +33,7 @@ export function literal(value: unknown): string {
   return `{${entries.map(([key, each]) => `${literal(key)}: dyn(${literal(each)})`).join(', ')}}`;
 }
 
-/** Whether the field has this value. Undefined stands for a field that is absent or empty. */
+/** A CEL expression for whether the field has this value. If `value` is undefined or empty, the field must be absent or empty. */
 export function equals(field: string, value: unknown): string {
   const isEmpty = value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0);
   return isEmpty ? `(!has(${field}) || size(${field}) == 0)` : `(has(${field}) && ${field} == ${literal(value)})`;

@@ -16,9 +16,9 @@ const LIFETIME_MS = 3650 * DAY_MS;
 const RENEW_BEFORE_MS = 365 * DAY_MS;
 
 /**
- * The webhook's certificate, which all operator pods share through the Secret with the name of the Service. A
- * certificate is issued if the Secret is empty. It is renewed unless somebody else, such as cert-manager, has issued
- * it.
+ * Returns the webhook's certificate. All operator pods share it through a Secret that has the same name as the webhook's Service. If that
+ * Secret is empty, the operator issues a certificate. The operator renews only its own certificates, not those of an issuer such as
+ * cert-manager.
  */
 export async function ensureCertificate(
   client: Pick<KubeClient, 'get' | 'replace'>,

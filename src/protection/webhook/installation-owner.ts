@@ -21,8 +21,8 @@ export async function readNamespaceOwner(client: Pick<KubeClient, 'get'>, name: 
 }
 
 /**
- * The webhook's configuration as an owner. Undefined if it does not exist, or without the permission that `check`
- * grants.
+ * An owner reference to the MutatingWebhookConfiguration. Undefined if that object does not exist, or if the operator may not read it. The
+ * manifests that `check` prints grant that permission.
  */
 export async function readConfigurationOwner(
   client: Pick<KubeClient, 'get'>,

@@ -18,7 +18,7 @@ export interface WebhookEndpoint {
   readonly namespaceOwner?: OwnerReference | undefined;
   /** Returns the CA bundle in PEM. If the webhook is not being served, it throws an error that says why. */
   caBundle(): string;
-  /** This field and the next are undefined while the webhook is not served. */
+  /** The image that the webhook injects. Like `certificateExpiresAtMs`, it is undefined while the webhook's server is not running. */
   readonly operator: OperatorImage | undefined;
   readonly certificateExpiresAtMs: number | undefined;
 }
@@ -102,8 +102,8 @@ export async function register(
 }
 
 /**
- * Sets the owner, unless another program has already set one. Kubernetes deletes an object only when all its owners are
- * gone, so a second owner would keep it alive.
+ * Sets the owner of the webhook's configuration, unless another program has already set an owner. Kubernetes deletes an object only when
+ * all its owners are gone, so a second owner would keep the configuration from being deleted with the first.
  */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
@@ -122,8 +122,8 @@ function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[]
 }
 
 /**
- * Splits a webhook entry in two. Requests that meet one of the conditions get `failurePolicy: Fail`, and all others go
- * on even while no operator runs.
+ * Splits a webhook entry into two entries. Requests that meet one of the conditions go to an entry with `failurePolicy: Fail`, so they are
+ * refused while no operator runs. All other requests go to an entry that lets them through in that case.
  */
 function failingFor<Entry extends { name: string; failurePolicy: string }>(
   entry: Entry,
