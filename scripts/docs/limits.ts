@@ -17,7 +17,7 @@ export function limitsPage(): string {
     '',
     '# Limits',
     '',
-    'These are the fixed limits that you may meet. Those that you can set are in [custom resources](custom-resources.md) and',
+    'These are the fixed limits that you may meet. The limits that you can set are in [custom resources](custom-resources.md) and',
     '[commands](commands.md). For the number of timelines, see [operations](../guides/operations.md#many-timelines).',
     ...Object.entries(sections(constantsOfSource())).flatMap(([title, rows]) =>
       ['', `## ${title}`, '', '| limit | value | beyond it |', '|---|--:|---|'].concat(
@@ -46,24 +46,24 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         'The name is refused, because it has to be a label value',
       ],
       [
-        'Timelines without an object that the status remembers',
+        'Timelines in `status.records` of the cluster, which stores those that have no SafekeeperTimeline',
         count(bounds.recordCountMax),
-        'Only the [ledger](inventory.md#the-ledger) has the others',
+        'Further timelines are stored only in the [ledger](inventory.md#the-ledger)',
       ],
       [
         'Timelines in the ledger, for all clusters of a namespace',
         count(LEDGER_TIMELINES),
-        'The clusters report `RecordsIncomplete`. This is for three members; with five it is 80,000',
+        'The clusters report `RecordsIncomplete`. The value is for timelines with three members; with five members the limit is 80,000',
       ],
       [
         "Size of the cluster's object, which is etcd's limit",
         '1.5 MiB',
-        'The status is not written. The other limits are tested together with 128 safekeepers and five members, and with 32 of each',
+        'The status is not written. Tests show that the object fits with the other limits reached at once, for 128 safekeepers and five members a timeline, and for 32 safekeepers and 32 members',
       ],
       [
-        'Time for which a healed timeline keeps its object, with `timelines: UnderReplicated`',
+        'Time for which a healed timeline keeps its SafekeeperTimeline, with `timelines: UnderReplicated`',
         time(constant('KEPT_AFTER_HEALING_MS')),
-        'The object is deleted',
+        'The SafekeeperTimeline is deleted',
       ],
       [
         'Time for which a safekeeper without a pod is remembered',
@@ -75,20 +75,20 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       [
         "WAL segments in one pull, which is Neon's own limit",
         count(limits.snapshotSegmentCountMax),
-        'Only [`restore`](../guides/restore.md) can copy a timeline with more than these 16 GiB outside remote storage',
+        'Only [`restore`](../guides/restore.md) can copy a timeline that has more segments (16 GiB) not yet in remote storage',
       ],
       [
         'WAL segments in one copy by `restore`',
         count(limits.copySegmentCountMax),
-        'The copy is refused. That is 1.5 TiB',
+        'A copy of more segments (1.5 TiB) is refused',
       ],
       [
-        'Timelines in trouble that the operator works on at once',
+        'Timelines with a problem that the operator works on at once',
         count(constant('tracking COUNT_MAX')),
-        'The others wait, and are counted',
+        'Further timelines are counted in the status, and wait for their turn',
       ],
       [
-        'Timelines in trouble whose recoveries each get events',
+        'Timelines with a problem at one time, up to which each recovery gets its own events',
         count(constant('ITEMIZED_COUNT_MAX')),
         'Routine recoveries get no events of their own',
       ],
@@ -103,32 +103,32 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       [
         "Timelines that a pod's roster names",
         count(constant('NAMED_TIMELINES_MAX')),
-        'The roster names only those in trouble, and the [ledger](inventory.md#the-ledger) has the others',
+        'The roster names only timelines with a problem, and `restore` reads the rest from the [ledger](inventory.md#the-ledger)',
       ],
       [
         "Size of a pod's annotations, which is Kubernetes' limit",
         `${constant('ANNOTATION_BYTES_MAX') / 1024} KiB`,
-        'The roster names fewer timelines, repairs and decisions. The ledger has those timelines, and further restarts take the rest',
+        'The roster names fewer timelines, repairs and decisions. `restore` reads the omitted timelines from the ledger. The omitted repairs and decisions need further restarts of the pod',
       ],
       [
-        "Wait for a timeline's other members, on an empty disk",
+        "Time that `restore` waits for a timeline's other members, on an empty disk",
         time(constant('MANAGED_WITNESS_TIMEOUT_MS')),
         '`restore` [seals](../guides/restore.md#seals) the timeline',
       ],
       [
-        'The same wait on a disk with timelines',
+        "Time that `restore` waits for a timeline's other members, on a disk that has timelines",
         time(constant('USED_DISK_WITNESS_TIMEOUT_MS')),
         '`restore` seals the timeline',
       ],
       [
-        'Replicas that one restart by the operator repairs',
+        'Replicas that are repaired when the operator restarts a pod',
         count(constant('REPAIR_TIMELINES_MAX')),
-        'The others take further restarts',
+        'The rest need further restarts of the pod',
       ],
       [
-        'Replicas that one restart by you repairs',
+        'Replicas that are repaired when you restart a pod yourself',
         count(constant('BAD_REPLICAS_MAX')),
-        'The others take further restarts',
+        'The rest need further restarts of the pod',
       ],
       [
         'Time for the webhook to admit a pod',
@@ -138,12 +138,12 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       [
         'Size of the admission policy, for all clusters',
         `${constant('POLICY_BYTES_MAX') / 1024} KiB`,
-        'The new pods of a cluster that does not fit depend on the webhook',
+        'If a cluster does not fit into the policy, only the webhook adds `restore` to its new pods',
       ],
       [
         'Time for peers to confirm [tails](../guides/restore.md#tails)',
         time(constant('TAILS_TIMEOUT_MS')),
-        'The others are copied',
+        '`restore` copies every unconfirmed tail to quarantine',
       ],
       ['Entries of `status.protection.history`', count(constant('POD_EVENTS_MAX')), 'The oldest is dropped'],
       [
@@ -153,22 +153,30 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       ],
     ],
     Rescues: [
-      ['Timelines that one restart of a pod rescues', count(constant('SEEDS_MAX')), 'The others take further restarts'],
       [
-        'Size of the decisions and bad replicas of all safekeepers in the status',
-        `${constant('REPAIR_BYTES_MAX') / 1024} KiB`,
-        'Each safekeeper gets an equal share of the decisions, at least one, and the others take further restarts',
+        'Timelines that one restart of a pod rescues',
+        count(constant('SEEDS_MAX')),
+        'The rest need further restarts of the pod',
       ],
       [
-        'Time in one phase',
+        'Space in the status of the cluster for rescue decisions and bad replicas, of all safekeepers together',
+        `${constant('REPAIR_BYTES_MAX') / 1024} KiB`,
+        'Each safekeeper gets an equal share of the space, enough for at least one decision. The remaining decisions need further restarts',
+      ],
+      [
+        'Time that a rescue spends in one phase',
         time(constant('PHASE_MS_MAX')),
         'The timeline reports `Stalled`, and the rescue keeps trying',
       ],
-      ['Time for all phases together', time(constant('RESCUE_MS_MAX')), 'The same'],
+      [
+        'Time for all phases of a rescue together',
+        time(constant('RESCUE_MS_MAX')),
+        'The timeline reports `Stalled`, and the rescue keeps trying',
+      ],
       [
         'Lost branches that are stored for one timeline',
         count(constant('LOST_BRANCHES_MAX')),
-        'All its branches count as lost',
+        'All branches of that timeline count as lost',
       ],
     ],
   };
