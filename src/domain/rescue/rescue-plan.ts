@@ -16,7 +16,7 @@ import { earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
 import type { PageserverCommit } from './pageserver.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond } from './seed.ts';
-import { chooseSource, type SourceInput } from './source.ts';
+import { chooseSource, isAbsent, type SourceInput } from './source.ts';
 
 // Plans a rescue: what is left of a timeline whose quorum is lost, and at which LSN it would go on ("A rescue" in
 // docs/internals/rescue.md).
@@ -196,7 +196,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm,
     replacedBytes: (baseline?.replacedBytes ?? 0n) + tailBytes,
-    absent: replicas.flatMap((replica) => (isUnheard(replica) || replica.state === 'Corrupt' ? replica.id : [])),
+    absent: replicas.flatMap((replica) => (isAbsent(replica) ? replica.id : [])),
     deletes: replicas.flatMap(({ id, status }) =>
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
     ),
@@ -304,9 +304,7 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 
 /** The member that looks for partial segments. */
 export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | undefined {
-  return replicas.find(
-    (replica) => readers?.has(replica.id) === true && !isUnheard(replica) && replica.state !== 'Corrupt',
-  )?.id;
+  return replicas.find((replica) => readers?.has(replica.id) === true && !isAbsent(replica))?.id;
 }
 
 /**

@@ -78,13 +78,18 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined, commit
   return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
 }
 
+/** Whether a rescue has to go on without this member, because it can neither read nor replace its replica. */
+export function isAbsent(replica: Replica): boolean {
+  return isUnheard(replica) || replica.state === 'Corrupt';
+}
+
 function isDamaged({ state }: Replica): boolean {
   return state === 'Damaged';
 }
 
 function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
   return replicas.every(
-    (each) => isUnheard(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
+    (each) => isAbsent(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
   );
 }
 

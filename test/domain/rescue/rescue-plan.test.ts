@@ -374,3 +374,11 @@ describe('a damaged replica with more WAL than the pageserver', () => {
     expect(planOf({ 1: at(1_000), 2: LOST, 3: tail() })).toMatchObject({ survivor: 1n, source: undefined });
   });
 });
+
+test.each([
+  ['an unreachable', SILENT],
+  ['a corrupt', CORRUPT],
+])('the pageserver reads a source before remote WAL if only %s member is not ahead of it', (_name, third) => {
+  const { plan } = situation({ 1: at(1_200), 2: at(1_100), 3: third }, { remoteLsn: 5_000n });
+  expect(plan).toMatchObject({ source: 1n, absent: [3n] });
+});
