@@ -42,7 +42,8 @@ export async function checkPageserverHistory(
       positions.noteChecked(timeline, lowestLsn);
       return ingested;
     }
-    isProven ||= isWithin === true;
+    // Wrong bytes in a damaged replica can look like the middle of a record, so such a replica proves nothing.
+    isProven ||= isWithin === true && !record.memberFacts.damaged.includes(id);
   }
   return { ...ingested, isWithinRecord: isProven };
 }
