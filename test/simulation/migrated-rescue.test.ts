@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { rescueOf } from './checks/truth.ts';
 import { snapshotOf } from './neon/safekeeper.ts';
 import { scenario } from './play.ts';
 import type { Setup } from './setup.ts';
@@ -14,12 +15,13 @@ const MIGRATING = {
 } as const;
 const PODS = { isProtected: true, source: 'Pods' } as const;
 
-test.each<[string, Partial<Setup>, { isMissed: boolean; oldDisk?: number }]>([
+test.each<[string, Partial<Setup>, { isMissed: boolean; oldDisk?: number; isAway?: boolean }]>([
   ['the operator has missed the migration', {}, { isMissed: true }],
   ['a member has a disk from before the migration', {}, { isMissed: false, oldDisk: 1 }],
   ['the former member has its old disk', {}, { isMissed: false, oldDisk: 3 }],
   ['the former member has its old disk, in a pod with restore', PODS, { isMissed: false, oldDisk: 3 }],
-])('a rescue follows the storage controller if %s', (_, setup, { isMissed, oldDisk }) =>
+  ['the former member has its old disk, and then stops', {}, { isMissed: false, oldDisk: 3, isAway: true }],
+])('a rescue follows the storage controller if %s', (_, setup, { isMissed, oldDisk, isAway }) =>
   scenario(
     { ...MIGRATING, ...setup },
     async (world, referee, person) => {
@@ -40,6 +42,13 @@ test.each<[string, Partial<Setup>, { isMissed: boolean; oldDisk?: number }]>([
       neon.emit('fault');
       if (isMissed) operator.start();
       await world.pass(40);
+      if (isAway) {
+        neon.safekeeper(3).stop();
+        await world.pass(60);
+        expect(rescueOf(world, timeline)?.problem).toContain('Safekeeper 3 was a member before a migration');
+        world.restart(neon.safekeeper(3));
+        await world.pass(30);
+      }
       expect(await person.attend(() => referee.findings.failures.size > 0), world.resources.describe(timeline)).toBe(
         true,
       );

@@ -45,12 +45,15 @@ export function plan(observed: Observed): Decision {
 export function memberSources({ cluster, record, tracking, spec }: ReconcileContext): MemberSources {
   const { timelines, safekeepers, inventory } = cluster;
   const { members, membersWhenWhole, holders, deletedOn, replaced, hasMoved, isConfigured } = record.memberFacts;
+  const placement = tracking.placement?.answer.placement;
   return {
     declared: spec?.members,
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
-    placement: tracking.placement?.answer.placement,
+    // The placement may be from an earlier rescue, and the timeline may have been migrated again since.
+    placement: (placement?.generation ?? 0) < (record.positions.baseline?.generation ?? 0) ? undefined : placement,
+    isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
     // Do not wait for the list of a safekeeper that had no timelines according to the last status.

@@ -24,6 +24,8 @@ export interface MemberSources {
   readonly isReseeded?: boolean;
   /** The last finished configuration, if a rescue has asked the storage controller for it. It counts only while `isReseeded`. */
   readonly placement?: Placement | undefined;
+  /** Whether a person has given the safekeeper up in `spec.replace`. A rescue does not wait for such a former member. */
+  readonly isReplaced?: (id: SafekeeperId) => boolean;
   /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
   readonly lastWhole?: readonly SafekeeperId[];
   /** Safekeepers that list the timeline, or have had it since it was last complete. */

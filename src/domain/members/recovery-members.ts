@@ -2,7 +2,7 @@ import { formatIds, withoutGeneration } from './derived-members.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import type { MemberResolution, Members, MemberSources } from './members.ts';
 import { type Membership, NO_MEMBERSHIP } from '../membership.ts';
-import { answersOf, type Observation } from '../observation.ts';
+import { answersOf, hasAnswered, type Observation, type Reading } from '../observation.ts';
 import { findTakenPlace, replaceMembers, type Replacements } from './replacement.ts';
 
 interface Configured {
@@ -19,7 +19,7 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
   const answered = answersOf(observation);
   const configured = answered.map(({ id, status }) => ({ id, membership: status.membership }));
   const generation = Math.max(0, ...configured.map(({ membership }) => membership.generation));
-  const placed = placedMembers(configured, generation, sources);
+  const placed = placedMembers(observation, configured, generation, sources);
   if (placed !== undefined) return withoutGeneration(observation, { ...sources, lastKnown: placed });
   if (generation > 0) {
     const deleted = [...observation.values()].flatMap(({ id, answer }) => (answer.kind === 'Deleted' ? [id] : []));
@@ -38,19 +38,34 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 
 /**
  * The storage controller's members, if a rescue has to create all replicas anew, and no replica has the controller's configuration. Old
- * disks and the operator's memory may then name the members from before a migration. Undefined while a former member responds with its
- * replica: the rescue would not replace that replica, and the pageserver could read its WAL in place of the new replicas' WAL.
+ * disks and the operator's memory may then name the members from before a migration. Undefined while a former member may have a replica.
  */
 function placedMembers(
+  observation: Observation,
   answered: readonly Configured[],
   generation: number,
-  { placement, isReseeded }: MemberSources,
+  { placement, isReseeded, isReplaced }: MemberSources,
 ): readonly SafekeeperId[] | undefined {
   if (isReseeded !== true || placement === undefined || placement.generation <= generation) return undefined;
   const { members } = placement;
   const newest = answered.find(({ membership }) => membership.generation === generation)?.membership ?? NO_MEMBERSHIP;
   const isOther = setKey(setsOf(newest)) !== setKey([members]);
-  return isOther && answered.every(({ id }) => members.includes(id)) ? members : undefined;
+  return isOther && findFormerHolder(observation, members, isReplaced) === undefined ? members : undefined;
+}
+
+/**
+ * A safekeeper outside `members` that has a replica, or that gives no usable response and was not given up. A rescue would not replace
+ * such a replica, and the pageserver could read its WAL in place of the new replicas' WAL.
+ */
+export function findFormerHolder(
+  observation: Observation,
+  members: readonly SafekeeperId[],
+  isReplaced: MemberSources['isReplaced'],
+): Reading | undefined {
+  return [...observation.values()].find(({ id, answer }) => {
+    if (members.includes(id) || answer.kind === 'NotFound' || answer.kind === 'Deleted') return false;
+    return hasAnswered(answer) || isReplaced?.(id) !== true;
+  });
 }
 
 function fromGeneration(

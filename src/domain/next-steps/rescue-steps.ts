@@ -30,6 +30,7 @@ interface Causes {
   ConfigurationUnknown: { readonly url: string };
   /** `members` are those that the storage controller names, here and in `MembersDiffer`. */
   FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
+  FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
   ShardsDiffer: { readonly branch: Action };
@@ -105,6 +106,10 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: { kind: 'Get', url },
   }),
   FormerMemberInTheWay: setOldReplicaAside,
+  FormerMemberUnreachable: ({ id }) => ({
+    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring it back, if need be on an empty disk. If it is gone for good, name it in spec.replace.`,
+    action: { kind: 'ListPods' },
+  }),
   MembersDiffer: ({ members }) => ({
     problem: `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}, but spec.members names others. Correct it.`,
     action: { kind: 'SetTimeline', spec: { members: members.map(Number) } },

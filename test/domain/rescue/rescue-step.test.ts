@@ -179,6 +179,9 @@ test('a source that would send records without data again is copied, unless it i
   const step = (more = {}) => stepAt(answers, { source: 1n, term: 2n }, { ...changes, ...more });
   expect(step()).toMatchObject({ rescue: { way: 'Survivor', survivor: 1n } });
   expect(step(damaged(answers, 1))).toMatchObject({ rescue: { way: 'Pageserver', keepsEmptyRecords: true } });
+  expect(step({ membership: { generation: 3, members: [], newMembers: null } })).toMatchObject({
+    rescue: { way: 'Pageserver' },
+  });
 });
 
 test('the first seed replaces a replica that could vote beside it, or else the seal over the furthest snapshot', () => {

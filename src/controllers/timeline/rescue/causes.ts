@@ -2,11 +2,11 @@ import { annotations } from '../../../api/names.ts';
 import { hasWal, relate } from '../../../domain/history/history.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { INVALID_LSN } from '../../../domain/lsn.ts';
-import { setKey } from '../../../domain/members/recovery-members.ts';
+import { findFormerHolder, setKey } from '../../../domain/members/recovery-members.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { RescueCause } from '../../../domain/next-steps/rescue-steps.ts';
 import type { PodStop } from '../../../domain/next-steps/restart.ts';
-import { answersOf } from '../../../domain/observation.ts';
+import { hasAnswered } from '../../../domain/observation.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
@@ -73,11 +73,14 @@ function causeOfRefusal(
 
 /** What keeps the rescue from going on with the storage controller's `members`. Undefined if the next reconcile does that. */
 function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): RescueCause | undefined {
-  const { spec, observation } = observed;
+  const { cluster, spec, observation } = observed;
   if (spec?.members !== undefined && setKey([spec.members]) !== setKey([members]))
     return { kind: 'MembersDiffer', members };
-  const id = answersOf(observation).find((each) => !members.includes(each.id))?.id;
-  return id === undefined ? undefined : { kind: 'FormerMemberInTheWay', members, former: podStopOf(observed, id) };
+  const former = findFormerHolder(observation, members, (id) => cluster.spec.replace.has(id));
+  if (former === undefined) return undefined;
+  return hasAnswered(former.answer)
+    ? { kind: 'FormerMemberInTheWay', members, former: podStopOf(observed, former.id) }
+    : { kind: 'FormerMemberUnreachable', id: former.id };
 }
 
 /** The obstacle to report if a safekeeper has a seal or a replica that blocks the rescue, and that only a person can move away. */
