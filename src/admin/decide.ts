@@ -53,7 +53,8 @@ export async function openProposal(
   const timeline = await findTimeline(session, target);
   const { proposal, message = 'the operator has not read it yet' } = timeline.status ?? {};
   const what = `timeline ${timeline.metadata.name}`;
-  if (proposal === undefined) throw refused(`${what} has no open proposal. Its status: ${message}`);
+  if (proposal === undefined)
+    throw refused(`${what} has no open proposal (a recovery that waits for your decision). Its status: ${message}`);
   if (proposal.forced && decision.verb === 'approve') {
     throw refused(
       `the proposal for ${what} may lose WAL, so an approval is not enough: see ${MENTIONS.forceDonorHelp}`,
@@ -130,8 +131,8 @@ async function readAgain(client: KubeClient, shown: OpenProposal, signal: AbortS
 function unnoticed({ metadata }: SafekeeperTimeline): Failure {
   return new Failure(
     'DeadlineExceeded',
-    `this proposal for timeline ${metadata.name} was decided once before, so the old annotation was removed first. The operator has not noticed ` +
-      `that within ${limits.noticeTimeoutMs / 1_000} s: is it running? When it is, run this command again`,
+    `this proposal for timeline ${metadata.name} was decided once before, so the annotation of that decision had to be removed first. The operator has not noticed ` +
+      `the removal within ${limits.noticeTimeoutMs / 1_000} s: is it running? When it is, run this command again`,
   );
 }
 

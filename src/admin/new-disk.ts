@@ -187,7 +187,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
       : [`Volume ${volume.metadata.name} is retained: delete it when you no longer need it.`]),
     ...(canMove
       ? [
-          `That volume is not bound to node ${home}. If the node is off, the taint node.kubernetes.io/out-of-service moves the pod with its data.`,
+          `That volume is not bound to node ${home}. If the node is off, you can keep the data: give the node the taint node.kubernetes.io/out-of-service, and the pod moves with its volume.`,
         ]
       : []),
     `The safekeeper's pod will be deleted${isDown ? ` without waiting for node ${home} to confirm that the pod has stopped` : ''}. ${disk.acceptsLoss === true ? 'The new pod seals the timelines that it cannot copy safely, and the status names the next step.' : 'The new pod copies from the other safekeepers, and commits pause for a moment.'}`,

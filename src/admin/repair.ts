@@ -80,7 +80,7 @@ async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags
   await poll(
     session,
     REQUEST_TIMEOUT_MS,
-    `pod ${name} was not deleted, because no operator has stored the request`,
+    `pod ${name} was not deleted, because no operator has stored the request for the repair`,
     async () => {
       const { status } = await findCluster(session, flags.cluster);
       const stored = status?.protection?.identities.find((each) => each.id === Number(id))?.badReplicas ?? [];

@@ -32,7 +32,7 @@ export async function replace(
   const copied = affected.moved - affected.movedByController;
   if (successor !== undefined && successor !== Number(by) && copied > 0)
     throw refused(
-      `safekeeper ${successor} has ${count(copied)} of safekeeper ${safekeeper} already, and their computes may use it`,
+      `safekeeper ${successor} has ${count(copied)} of safekeeper ${safekeeper} already, and their computes may be using safekeeper ${successor}`,
     );
   if (undo || by === undefined) {
     if (others.length === (cluster.spec.replace ?? []).length) {
@@ -105,7 +105,7 @@ function consequences(
       : []),
     ...(sharedPlain > 0
       ? [
-          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores such a timeline until its spec.members names another safekeeper.`,
+          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and cannot get a second replica there. Such a timeline is not restored until its spec.members names another safekeeper.`,
         ]
       : []),
     ...(configured > 0
@@ -129,15 +129,17 @@ function consequences(
       : []),
     ...(configured > 0
       ? [
-          `- If safekeeper ${safekeeper} starts again with its old disk, the storage controller deletes its old replicas, and with`,
-          '  them WAL in remote storage that the current replicas need. Delete that disk, or run restore on it before the safekeeper starts.',
+          `- If safekeeper ${safekeeper} starts again with its old disk, the storage controller deletes its old replicas. That also deletes`,
+          '  WAL in remote storage that the current replicas need. Delete that disk, or run restore on it before the safekeeper starts.',
         ]
       : []),
     '- Until a copy is complete, another lost disk may lose commits.',
     '- Each running compute pauses its commits for about a second.',
     '',
     ...(copied > 0 || configured === 0
-      ? ['Afterwards each compute needs a new list of safekeepers: status.replacement of its timeline has it.']
+      ? [
+          'Afterwards each compute needs a new list of safekeepers: you find that list in status.replacement of its timeline.',
+        ]
       : []),
     `You can avoid all of this by starting a new safekeeper with the id ${safekeeper} and an empty disk instead.`,
   ];

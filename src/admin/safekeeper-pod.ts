@@ -34,7 +34,7 @@ export async function idOfSafekeeper(
   const pod = pods.find(({ metadata }) => metadata.name === named.pod);
   if (pod === undefined) throw refused(`cluster ${cluster.metadata.name} has no pod ${named.pod}`);
   const id = parseSafekeeperId(String(idOf(pod)));
-  if (id === undefined) throw refused(`it is not known which safekeeper pod ${named.pod} is`);
+  if (id === undefined) throw refused(`it is not known which safekeeper runs in pod ${named.pod}`);
   return id;
 }
 

@@ -25,8 +25,10 @@ const lossSchema = z.object({
 
 export const memberFactsSchema = z.object({
   members: ids('The members of these timelines: the safekeepers that should keep a replica of each.'),
-  membersWhenWhole: ids('The list of members as it was the last time that every member had these timelines.'),
-  holders: ids('Safekeepers that have had these timelines at any time since every member last had them.'),
+  membersWhenWhole: ids('The members that these timelines had when they last had all their replicas.'),
+  holders: ids(
+    'Safekeepers that have had a replica of these timelines at any time since the timelines last had all their replicas.',
+  ),
   isConfigured: flag().describe('Whether these timelines have a membership configuration.').optional(),
   deletedOn: ids('Members that have responded that these timelines were deleted.'),
   isDeletedAtController: flag()
@@ -64,8 +66,8 @@ const groupSchema = memberFactsSchema.extend({
 export const recordsSchema = z
   .object({
     groups: atomicList(groupSchema, bounds.recordGroupCountMax).describe(
-      'Groups of timelines that have the same members and the same state. Among timelines without a membership ' +
-        'configuration, every set of members has a group.',
+      'Groups of timelines that have the same members and the same state. For timelines without a membership ' +
+        'configuration, each set of members in use has a group, even if that group lists no timeline.',
     ),
     positions: atomicList(z.string().max(16_384), bounds.baselineCountMax).describe(
       'WAL positions of a sample of the timelines, in hexadecimal. Each entry has tenant/timeline, then the baseline ' +

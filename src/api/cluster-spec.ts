@@ -83,8 +83,8 @@ const inventorySchema = withRule(
   z.object({
     interval: duration('1s', '1h')
       .describe(
-        'How often the operator asks each safekeeper for its list of timelines. A timeline that is missing from a list ' +
-          'shows a lost replica.',
+        'How often the operator asks each safekeeper for its list of timelines. If a timeline is missing from that ' +
+          'list, the safekeeper has lost its replica.',
       )
       .prefault('10s'),
     verifyInterval: duration('10s', '168h')
@@ -95,9 +95,9 @@ const inventorySchema = withRule(
       .prefault('1h'),
     timelines: choice(INVENTORY_MODES)
       .describe(
-        'Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines in ' +
-          'trouble, until 24 hours after they have healed. None: no timeline. Timelines are healed with or without an ' +
-          'object.',
+        'Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines that ' +
+          'have a problem; the object stays for 24 hours after they have healed. None: no timeline. Timelines are ' +
+          'healed with or without an object.',
       )
       .prefault('All'),
     prune: flag()

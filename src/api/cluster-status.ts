@@ -83,7 +83,7 @@ const timelineCountsSchema = z.object({
 
 const healingSchema = z.object({
   by: choice(['Operator', 'Restore']).describe('Who copies: the operator, or the restore container of a pod.'),
-  startedAt: timestamp().describe('When the operator first saw these copies.'),
+  startedAt: timestamp().describe('When the operator first saw that replicas are being restored.'),
   restored: count().describe('Number of timelines that were restored since startedAt.'),
   remaining: count().describe('Timelines that are being restored, or queued.'),
   timelinesPerHour: count()
@@ -109,11 +109,13 @@ const maintenanceSchema = z.object({
       'responds, or while the state of the pods forbids an eviction.',
   ),
   message: message()
-    .describe('Why no safekeeper may be stopped, if the cause lies in the pods and not in the timelines.')
+    .describe(
+      'Why no safekeeper may be stopped. Present only if the state of the pods, not of the timelines, is the cause.',
+    )
     .optional(),
-  holding: count().describe('Number of timelines that hold maintenance back because they have no replica to spare.'),
+  holding: count().describe('Number of timelines that cannot spare a replica, and so forbid stopping a safekeeper.'),
   heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe(
-    'Names of the first few SafekeeperTimelines that hold maintenance back.',
+    'Names of the first few SafekeeperTimelines that forbid stopping a safekeeper.',
   ),
   needed: atomicList(safekeeperId(), bounds.safekeeperCountMax)
     .describe(
@@ -121,9 +123,7 @@ const maintenanceSchema = z.object({
     )
     .optional(),
   detached: atomicList(safekeeperId(), bounds.safekeeperCountMax)
-    .describe(
-      'Safekeepers that hold maintenance back because a compute does not stream to them, or because they have not caught up.',
-    )
+    .describe('Safekeepers that get no WAL from a compute, or have not caught up. Maintenance waits for them.')
     .optional(),
   gone: atomicList(safekeeperId(), bounds.safekeeperCountMax)
     .describe('Safekeepers that were declared gone for a rescue. The pod restarts of that rescue do not wait for them.')
@@ -159,8 +159,8 @@ export type OperatorLease = z.output<typeof leaseSchema>;
 const startSchema = z.object({
   safekeeper: safekeeperId().describe('Id of the safekeeper.'),
   since: timestamp().describe(
-    "When the start began: when the safekeeper's pod was deleted for a repair, or when the pod's restore container " +
-      'first responded.',
+    'Since when the safekeeper has been starting: the time at which its pod was deleted for a repair, or at which ' +
+      "the pod's restore container first responded.",
   ),
 });
 

@@ -23,7 +23,7 @@ const conditionSchema = z.object({
     .max(316)
     .meta({ pattern: '^[A-Za-z][A-Za-z0-9]*$' })
     .describe(
-      `Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and a condition for each further warning.`,
+      `Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and a separate condition for each warning.`,
     ),
   status: choice(['True', 'False', 'Unknown']).describe('Status of the condition.'),
   observedGeneration: count()

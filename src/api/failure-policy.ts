@@ -12,7 +12,7 @@ export const CLOSE_GAP = {
 } as const satisfies Advice;
 
 export const WAIT_PRICE: Advice = {
-  text: 'The price: while no operator runs, a deleted pod is not created again, and a second one stops commits. That is so unless the API server has MutatingAdmissionPolicy, or the container is in the pod template. To put it there, run what this prints',
+  text: 'The price: while no operator runs, a deleted pod is not created again, and commits stop if a second pod is deleted. That does not apply if the API server has MutatingAdmissionPolicy, or if the restore container is in the pod template. To put it there, run what this prints',
   action: { kind: 'PrintPatches' },
 };
 

@@ -30,7 +30,8 @@ export const outageSchema = z.object({
   since: timestamp().describe('When the node entered that state, or else when the operator noticed the state.'),
   backSince: timestamp()
     .describe(
-      'When the node became ready again, if the safekeeper has still not started. The field state then keeps its earlier value.',
+      'When the node became ready again, if the safekeeper has still not started. Meanwhile, the field state still ' +
+        "shows the node's earlier state.",
     )
     .optional(),
   signOfLife: message()
@@ -51,8 +52,8 @@ export const outageSchema = z.object({
     .optional(),
   isPlaceUnchecked: flag()
     .describe(
-      'True if the operator may not list nodes and volumes. Whether a node is free for a new volume then shows only ' +
-        'when you run the command that the status advises.',
+      'True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is ' +
+        'free for a new volume. The command that the status advises checks that.',
     )
     .optional(),
   remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])
@@ -90,7 +91,9 @@ export const newDiskSchema = z.object({
     'Zones in which the new pod must not run.',
   ),
   isSpread: flag()
-    .describe('True if a topology spread constraint keeps the new pod off avoidNodes, instead of a node affinity.')
+    .describe(
+      'True if the new pod is kept off avoidNodes by a topology spread constraint rather than by a node affinity.',
+    )
     .optional(),
   acceptsLoss: flag()
     .describe('True if a person has given the old disk up, although timelines still need it.')

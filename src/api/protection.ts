@@ -150,7 +150,10 @@ export const acceptedLossSchema = z.object({
   proposal: z
     .string()
     .max(64)
-    .describe('What accepted the loss: the id of the proposal given to force-donor, or the decision of a rescue.'),
+    .describe(
+      "Identifies the decision to accept the loss: the timeline's status.proposal.id for force-donor, or the " +
+        'decision of a rescue.',
+    ),
   seed: seedSchema.optional(),
 });
 
@@ -236,8 +239,10 @@ const podEventSchema = z.object({
   at: timestamp().describe('When the pod was evicted or deleted, or its disk was refilled.'),
   action: choice(['Evicted', 'Deleted', 'Refilled']).describe('What happened to the pod, or to its disk.'),
   cause: cause().describe(
-    'Why it happened: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, Start, or the reason of a ' +
-      'bad replica. External means that somebody other than the operator removed the pod.',
+    'Why the pod was removed or refilled. Rollout: it was outdated. AddRestore, ProveRestore, RemoveRestore: to ' +
+      'add, test or remove the restore container. NewDisk: to replace its volume. Crashing: its safekeeper kept ' +
+      'crashing. Start: it was refilled as it started. External: the operator did not remove it. Any other value ' +
+      'says what was wrong with a replica.',
   ),
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod.').optional(),
@@ -259,7 +264,9 @@ const repairSchema = z.object({
     )
     .optional(),
   cause: cause()
-    .describe('Why the pod is restarted: Crashing, or the reason of the first timeline with a bad replica.')
+    .describe(
+      'Why the pod is restarted: Crashing, or the reason in the status of the first timeline with a bad replica.',
+    )
     .optional(),
   restarts: count().describe(
     'How many times in a row this safekeeper was restarted for the same replicas, including this restart.',
@@ -323,7 +330,7 @@ export const protectionStatusSchema = z
       .optional(),
     withheld: z
       .object({
-        reason: cause().describe('The reason of the finding that explains why the container is left out.'),
+        reason: cause().describe('Why new pods get no restore container, as the reason of an entry in findings.'),
         message: message().describe('How the restore container has failed in a pod.').optional(),
         image: z
           .string()
@@ -381,8 +388,8 @@ export const protectionStatusSchema = z
       )
       .optional(),
     identities: listMap(identitySchema, 'id', bounds.safekeeperCountMax).describe(
-      'Which safekeeper belongs to which pod and disk. The operator learns this while the safekeepers run, because an ' +
-        'empty disk does not show it.',
+      'Which safekeeper belongs to which pod and disk. The operator learns this while the safekeepers run, because ' +
+        "an empty disk no longer has the safekeeper's id.",
     ),
     observedEmpty: flag().describe(
       'Whether the operator has seen the cluster while it was new and had no timeline yet.',
@@ -398,16 +405,16 @@ export const protectionStatusSchema = z
     timelines: z
       .object({
         exist: flag().describe(
-          'Whether the cluster has any timelines. If it has, and all disks are empty, a safekeeper starts only if restore ' +
-            'can seal the timelines, so that no compute creates them again empty.',
+          'Whether the cluster has any timelines. If true and all disks are empty, a safekeeper starts only after ' +
+            'restore has sealed those timelines. The seals keep computes from creating the timelines again, empty.',
         ),
         areAllNamed: flag().describe('True if groups lists every timeline of the cluster.').optional(),
         areAllStored: flag()
           .describe("True if the ledger (the operator's ConfigMaps) lists every timeline of the cluster.")
           .optional(),
         groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
-          `The timelines, grouped by their members and state. Of more than ${NAMED_TIMELINES_MAX} timelines, ` +
-            'only some of those that lack a replica or were deleted are listed.',
+          `The timelines, grouped by their members and state. If there are more than ${NAMED_TIMELINES_MAX}, ` +
+            'the list has only timelines that lack a replica or were deleted, and perhaps not all of those.',
         ),
       })
       .describe(

@@ -33,23 +33,23 @@ const mode = choice(RECOVERY_MODES).describe(
     'waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported.',
 );
 const gracePeriod = duration('15s', '24h').describe(
-  'How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back with its ' +
-    'disk. The clocks of the nodes that run the operator must differ by less than this.',
+  'How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back with ' +
+    "its disk. The clocks of the operator's nodes must differ by less than this period.",
 );
 const witnesses = choice(WITNESS_POLICIES).describe(
-  'Which other members must respond before a replica is restored. All: every member that has not lost the timeline, ' +
-    'but after unknownTimeout only as many as with Quorum. Quorum: so many members that one of them has every ' +
-    'acknowledged commit, which is 2 of 3.',
+  'Which other members must respond before a replica is restored. Quorum: enough members to be sure that one of ' +
+    'them has every acknowledged commit. With three members, that means both others. All: every member that has ' +
+    'not lost the timeline; after unknownTimeout, the rule of Quorum applies.',
 );
 const unknownTimeout = duration('1s', '24h').describe(
   'How long a recovery waits for unreachable members. After that it goes on without them if enough other members ' +
     'respond. Otherwise the recovery stays blocked, and the status says so.',
 );
 const fencing = choice(FENCING_POLICIES).describe(
-  'When a recovery may restart the walproposer of a connected compute. Postgres keeps running; ' +
-    'commits pause for a second or two. Always: ' +
-    'as soon as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace ' +
-    'period. Never: lost replicas are restored only while no compute is connected.',
+  'When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause ' +
+    'for a second or two. Always: as soon as the grace period is over. WhenIdle: the recovery waits for a moment ' +
+    'when no compute is connected, for one more grace period at most. Never: lost replicas are restored only ' +
+    'while no compute is connected.',
 );
 const pullTimeout = duration('10s', '168h').describe('Time limit for copying one replica.');
 const stallTimeout = duration('5s', '24h').describe(

@@ -83,8 +83,7 @@ export const rescueSchema = z
       .string()
       .max(bounds.proposalIdLengthMax)
       .describe(
-        "Id of the rescue's plan. It is a hash of the timeline, of where the WAL comes from, of the lowest LSN that is " +
-          'kept, and of everything that is given up.',
+        "Id of the rescue's plan. It is a hash of the timeline, the origin of the WAL, keepLsn, and everything that is given up.",
       ),
     decision: z
       .string()
@@ -112,7 +111,8 @@ export const rescueSchema = z
     lsn: lsn().describe('The LSN at which the timeline goes on. It rises if more WAL is found.'),
     keepLsn: lsn()
       .describe(
-        'The decision holds only if WAL up to this LSN is kept. If less is left, the rescue is abandoned and needs a new decision.',
+        'Your decision to rescue is valid only if the WAL up to this LSN can be kept. If less is left, the rescue is ' +
+          'abandoned and needs a new decision.',
       )
       .optional(),
     source: safekeeperId()
@@ -128,7 +128,7 @@ export const rescueSchema = z
         lostUntil: timestamp().describe('When the operator first read the last of the lost commits.').optional(),
         pageserverStarted: timestamp().describe("When the pageserver's process started.").optional(),
       })
-      .describe("Times that go with the plan's LSNs, as far as they are known.")
+      .describe('When the kept and the lost commits were made, as far as that is known.')
       .optional(),
     wasAtRest: flag()
       .describe(
@@ -151,10 +151,10 @@ export const rescueSchema = z
     lostWith: z
       .string()
       .max(bounds.proposalIdLengthMax)
-      .describe("Id of the rescue in which an ancestor timeline lost the WAL up to this branch's branch point.")
+      .describe("Id of an ancestor timeline's rescue that gave up the WAL at which this branch begins.")
       .optional(),
     lacksPreviousRecord: flag()
-      .describe('True if Postgres cannot start at lsn, so that the rescue first writes a WAL record.')
+      .describe('True if Postgres can start only after the rescue has written one more WAL record at lsn.')
       .optional(),
     readsPartialSegments: flag()
       .describe('True if the restore container also looks for partial (incomplete) WAL segments in remote storage.')
@@ -180,7 +180,9 @@ export const rescueSchema = z
       'Bytes of committed WAL that are known to be lost, unless a running compute still has them.',
     ),
     walReplacedBytes: count()
-      .describe('How many of walLostBytes lie before lsn, where other WAL has replaced them. Absent if none do.')
+      .describe(
+        'The part of walLostBytes that lies before lsn: there, different WAL has replaced the lost WAL. Absent if 0.',
+      )
       .optional(),
     hasCompute: flag().describe(
       'Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.',
@@ -212,9 +214,10 @@ export const rescueSchema = z
     foreignTerm: foreignTerm(),
     compute: choice(COMPUTE_STATES)
       .describe(
-        'What has become of a running compute. Found, Fenced: the rescue is reconnecting it to the new replicas. Resumed: ' +
-          'it goes on without a restart. Stuck: it does not send its WAL. Foreign: it has written another history. Started: ' +
-          "a compute was elected without the rescue's help, and may be a new one. Absent while no compute has connected.",
+        'What has become of a running compute. Found, Fenced: the rescue is reconnecting it to the new replicas. ' +
+          'Resumed: it goes on without a restart. Stuck: it does not send its WAL. Foreign: it has written another ' +
+          'history. Started: a compute has connected by itself, and may have been started after the loss. Absent while ' +
+          'no compute has connected.',
       )
       .optional(),
   })
@@ -238,7 +241,7 @@ export const rescueNotesSchema = z
       .describe('True if the kept WAL ends in records that change no data. The pageserver never uploads such records.')
       .optional(),
     hadQuorum: flag()
-      .describe('True once a majority of the members has had the WAL of the replica that the rescue copies.')
+      .describe("True once the survivor's WAL, which the rescue copies, has reached a majority of the members.")
       .optional(),
     ownTerm: decimal().describe('The term in which the rescue writes its own WAL record.').optional(),
     lastCommits: fingerprint()

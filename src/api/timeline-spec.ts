@@ -44,8 +44,9 @@ export const timelineSpecSchema = z
       .min(1, 'must name at least one safekeeper')
       .describe(
         'Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this list ' +
-          'must agree with it. When absent, the operator uses that configuration. Without one, it uses the members that it ' +
-          'last saw with the timeline, or else all safekeepers of a cluster of at most three.',
+          'must agree with it. When absent, the operator uses the first of these that exists: the membership ' +
+          'configuration, the members that it last saw with the timeline, or all safekeepers if the cluster has at most ' +
+          'three.',
       )
       .optional(),
     recovery: recoveryOverrideSchema

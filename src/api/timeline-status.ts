@@ -84,13 +84,11 @@ const replicaSchema = z.object({
     .describe('Start time of the safekeeper process that has reported the loss since lostSince.')
     .optional(),
   wasHollow: flag()
-    .describe(
-      'True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it still is.',
-    )
+    .describe('True if the replica was Hollow and may still be: its current state, such as Unreachable, does not tell.')
     .optional(),
   wasDamaged: flag()
     .describe(
-      'True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it still is.',
+      'True if the replica was Damaged and may still be: its current state, such as Unreachable, does not tell.',
     )
     .optional(),
   message: message().describe('What is wrong with the replica, in one sentence.').optional(),
@@ -121,11 +119,11 @@ const baselineSchema = z.object({
         'histories are in conflict, it is the digest of the second one.',
     )
     .optional(),
-  readAt: timestamp().describe('When the operator last read highestCommitLsn as the furthest commit.').optional(),
+  readAt: timestamp().describe('When the replicas last reported highestCommitLsn as their newest commit.').optional(),
   rescue: z
     .string()
     .max(bounds.proposalIdLengthMax)
-    .describe('Id of the last rescue. That rescue chose this history.')
+    .describe('Id of the last rescue, which chose the history that this baseline describes.')
     .optional(),
   conflict: atomicList(
     z.object({
@@ -141,8 +139,8 @@ const baselineSchema = z.object({
   decidedLsn: lsn().describe('The LSN at which a rescue or force-donor last chose the history to keep.').optional(),
   owedLsn: lsn()
     .describe(
-      'An LSN after highestCommitLsn that the pageserver reported while members were unreachable. Removed once a ' +
-        'replica reaches it.',
+      'An LSN after highestCommitLsn that the WAL must once have reached, according to the pageserver. The operator ' +
+        "stores it while members are unreachable, and removes it once a replica's WAL reaches it.",
     )
     .optional(),
   resumedTerm: decimal()
@@ -150,8 +148,8 @@ const baselineSchema = z.object({
     .optional(),
   replacedEndLsn: lsn()
     .describe(
-      'The last known commit of a history that was replaced. Present while remote storage may still have WAL segments ' +
-        'of that history.',
+      "LSN of the last known commit in the timeline's previous history, which other WAL has replaced. Present while " +
+        'remote storage may still have segments of that previous history.',
     )
     .optional(),
   replacedSpan: z
@@ -166,8 +164,8 @@ const baselineSchema = z.object({
     .optional(),
   replacedBytes: count()
     .describe(
-      'Bytes of known commits that were lost when Neon went on with another history by itself. Present until a person ' +
-        'accepts that loss.',
+      'Bytes of committed WAL that were lost because Neon wrote different WAL at the same LSNs, without a rescue or ' +
+        'force-donor. Present until a person accepts that loss.',
     )
     .optional(),
 });
@@ -215,7 +213,8 @@ const fenceSchema = z.object({
     }),
     bounds.replicaCountMax,
   ).describe(
-    'The lost replicas that this fence was raised for. The fence is valid for each of them until its safekeeper restarts.',
+    'The lost replicas whose votes this fence invalidates. The fence stops counting for a replica when that ' +
+      "replica's safekeeper restarts.",
   ),
 });
 
@@ -278,14 +277,12 @@ export const timelineStatusSchema = z
       .optional(),
     members: memberIds().describe('The members of the timeline.').optional(),
     membersWhenWhole: memberIds()
-      .describe(
-        'The list of members as it was the last time that every member had the timeline. Absent while every member has it.',
-      )
+      .describe('The members that the timeline had when it last had all its replicas. Absent while it has them all.')
       .optional(),
     holders: memberIds()
       .describe(
-        'Safekeepers that have had the timeline at any time since every member last had it. Absent while exactly the ' +
-          'members have it.',
+        'Safekeepers that have had a replica at any time since the timeline last had all its replicas. Absent while ' +
+          'all members, and no other safekeepers, have a replica.',
       )
       .optional(),
     deletedOn: memberIds()
@@ -322,8 +319,8 @@ export const timelineStatusSchema = z
       .string()
       .max(64)
       .describe(
-        'The kind of step that status.message recommends, as one CamelCase word. Present only if the reason does not ' +
-          'imply the step.',
+        'The kind of step that status.message recommends, as one CamelCase word. Absent if the step already follows ' +
+          "from the reason of the timeline's state.",
       )
       .optional(),
     baseline: baselineSchema

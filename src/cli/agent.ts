@@ -73,7 +73,7 @@ export function agentCommand(): Command {
     [
       'safekeeper-operator agent --data-dir /data --listen :7676 --http-auth-public-key-path /keys ' +
         '--auth-token-path /token',
-      'require tokens from clients, and send one to other safekeepers',
+      'require tokens from clients, and send a token to other safekeepers',
     ],
   ]);
 }
@@ -87,7 +87,7 @@ function addLimitOptions(command: Command): Command {
     .addOption(
       durationOption(
         '--headers-timeout',
-        'time for the headers of a request, or for a TLS handshake',
+        'how long a client may take to send the headers of a request, or for a TLS handshake',
         requestHeadersTimeoutMs,
       ),
     )

@@ -121,7 +121,7 @@ async function patchesOf(
   if (view?.spec.source.kind !== 'pods')
     throw new Failure(
       'NoCluster',
-      '--patch needs a SafekeeperCluster with spec.discovery: without --patch this command prints one',
+      '--patch needs a SafekeeperCluster with spec.discovery: run this command without --patch to print such a SafekeeperCluster',
     );
   const commands = await patchCommands({
     client,

@@ -67,7 +67,8 @@ export function crdsCommand(): Command {
     .option('--output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
     .option(
       '-o, --output <format>',
-      'json prints JSON; any other word names a directory, like --output-dir; yaml names one and also prints',
+      'json prints JSON; yaml prints YAML and also writes the directory yaml; any other word is a directory to ' +
+        'write, like --output-dir',
     )
     .action(async (flags: { outputDir?: string; output?: string }) => {
       const isFormat = flags.output === 'yaml' || flags.output === 'json';
@@ -88,7 +89,7 @@ export function crdsCommand(): Command {
           () => 'the directory yaml was written, too',
           describeError,
         );
-        print(process.stderr, `Warning: -o yaml: ${outcome}. Leave it out to only print, or use --output-dir.\n`);
+        print(process.stderr, `Warning: -o yaml: ${outcome}. Leave -o yaml out to only print, or use --output-dir.\n`);
       }
     });
   return withExamples(command, [

@@ -93,8 +93,8 @@ export function installCommand(): Command {
     )
     .option(
       '--members <ids>',
-      'ids of the safekeepers that have the timeline, such as 1,2,3; needed when it has no configuration of its ' +
-        'own and the peers and this one are not three',
+      'ids of the safekeepers that have the timeline, such as 1,2,3; needed if the timeline has no membership ' +
+        'configuration, unless this safekeeper has exactly two peers',
       parseIds,
     )
     .option(
@@ -250,7 +250,7 @@ function report(
   const warning =
     key === undefined
       ? undefined
-      : `the WAL was not in the archive: the timeline is offloaded, and the end of its WAL is only in remote storage. Before the safekeeper is started, check that ${key} is still there, which --remote-storage would have done. If it is gone, move the timeline's directory away and install an archive of snapshot --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
+      : `the WAL was not in the archive: the timeline is offloaded, and the end of its WAL is only in remote storage. Before the safekeeper is started, check that ${key} is still there (with --remote-storage, install checks that itself). If it is gone, move the timeline's directory away, make a new archive with snapshot --from and the URL of the remote storage, and install that (docs/guides/snapshot-files.md)`;
   view.done(
     `${formatTenantTimelineId(id)} is installed: WAL up to ${flush}, term ${controlFile.term}; ${warning ?? 'the safekeeper may be started'}`,
     'timeline installed',

@@ -70,14 +70,14 @@ export function operatorCommand(): Command {
     .addOption(
       durationOption(
         '--lease-renew-deadline',
-        'time after which the leader gives up when it cannot renew; shorter than the duration',
+        'time after which the leader steps down if it cannot renew the lease; shorter than --lease-duration',
         DEFAULT_LEASE_TIMES.renewDeadlineMs,
       ),
     )
     .addOption(
       durationOption(
         '--lease-retry-period',
-        'time between two attempts; shorter than the renew deadline',
+        'time between two attempts to take or renew the lease; shorter than --lease-renew-deadline',
         DEFAULT_LEASE_TIMES.retryPeriodMs,
       ),
     )
@@ -85,14 +85,15 @@ export function operatorCommand(): Command {
     .addOption(
       new Option(
         '--status-page [clients]',
-        'also serve a status page at / of --health-listen, without a login; with local, only to clients on this machine or pod, which includes kubectl port-forward',
+        'also serve a status page at / of --health-listen, without a login; the value local admits only clients on ' +
+          'this machine or in this pod, such as kubectl port-forward',
       )
         .choices(['all', 'local'])
         .preset('all'),
     )
     .option(
       '--webhook <name>',
-      'in a pod: serve the webhook that adds restore to pods; the name of its Service, Secret and configuration',
+      'in a pod: serve the webhook that adds restore to pods; <name> is the name of its Service, Secret and webhook configuration',
       parseServiceName,
     )
     .addOption(listenOption('--webhook-listen', 'where to serve the webhook; its Service has the same port', ':9443'))
@@ -263,7 +264,7 @@ function leaseTimes(flags: OperatorFlags): LeaseTimes {
   }
   throw new Failure(
     'BadUsage',
-    'error: --lease-duration must be longer than --lease-renew-deadline, and that more than ' +
+    'error: --lease-duration must be longer than --lease-renew-deadline, which must be more than ' +
       `${LEASE_RETRY_JITTER_MAX} times as long as --lease-retry-period`,
     { retry: 'never' },
   );

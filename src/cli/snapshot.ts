@@ -74,17 +74,19 @@ export function snapshotCommand(): Command {
     .requiredOption('--to <file>', `tar file to write; ${PIPE} writes to standard output`)
     .requiredOption(
       '--for <safekeeper>',
-      'id of the safekeeper that will get the timeline; objects in remote storage are copied for it',
+      "id of the safekeeper that will get the timeline; the timeline's partial segment in remote storage, if any, " +
+        'is copied for that safekeeper',
       parseSafekeeperIdArgument,
     )
     .option(
       '--id <number>',
-      'id of the safekeeper whose data directory is given, needed while that has no safekeeper.id',
+      'id of the safekeeper whose data directory is given, needed while the directory has no safekeeper.id',
       parseSafekeeperIdArgument,
     )
     .option(
       '--since <lsn>',
-      'from remote storage: begin with the segment of this position instead of the newest 16 segments',
+      'for a snapshot from remote storage: begin with the segment that contains this LSN; by default the newest 16 ' +
+        'segments are taken',
       parseLsnArgument,
     )
     .option('--force', 'replace the file when it exists')
@@ -245,7 +247,7 @@ function summarize(id: TenantTimelineId, { controlFile, segments, flushLsn, left
   const warning =
     key === undefined
       ? undefined
-      : `the WAL is not in the file: the timeline is offloaded, and the end of its WAL is only in remote storage, in ${key}, which its safekeeper deletes after the next upload. For a file with the WAL use --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
+      : `the WAL is not in the file: the timeline is offloaded, and the end of its WAL is only in remote storage, in ${key}. The safekeeper deletes that object after its next upload. To get a file with the WAL, use --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
   return {
     sentence: `${formatTenantTimelineId(id)} is in ${where}: ${countOf(Number(count), 'segment')}, WAL up to ${flush}${left === undefined ? '' : `, from ${formatLsn(left.fromLsn)}`}, term ${controlFile.term}${[...(left?.missing ?? []), ...(warning === undefined ? [] : [warning])].map((what) => `; ${what}`).join('')}`,
     fields: {

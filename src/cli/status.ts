@@ -74,7 +74,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
   const name = invocation.commands.length === 0 ? `${invocation.program} status` : invocation.program;
   addNamespaceOptions(
     command
-      .description('show the redundancy of clusters and timelines, those in trouble first')
+      .description('show the redundancy of clusters and timelines, those with problems first')
       .addArgument(
         new NameArgument(
           '[names...]',
@@ -93,7 +93,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
         'yaml',
       ]),
     )
-    .option('-w, --watch', 'keep showing changes: redrawn on a terminal, otherwise a line for each')
+    .option('-w, --watch', 'keep showing changes: a terminal is redrawn, and other output gets a line for each change')
     .option(
       '--limit <number>',
       `number of clusters and timelines to show, the worst first; by default ${limits.shownObjects}, for json and ` +

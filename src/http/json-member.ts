@@ -14,7 +14,7 @@ export async function* readJsonMember(body: AsyncIterable<Buffer>, name: string)
     const value = scanner.scan(chunk);
     if (value !== undefined) yield value;
   }
-  if (!scanner.isWhole) throw invalid(`it does not end as an object with ${name}`);
+  if (!scanner.isWhole) throw invalid(`it is not a complete JSON object with the field ${name}`);
 }
 
 /** Tracks the nesting byte by byte. In UTF-8 no part of another character equals one of these bytes. */

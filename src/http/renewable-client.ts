@@ -65,7 +65,7 @@ export class RenewableHttpClient implements HttpSender, AsyncDisposable {
 
   private async with<Result>(call: (http: HttpSender) => Promise<Result>): Promise<Result> {
     const { pool } = this;
-    if (pool === undefined) throw new Failure('Unreachable', 'there is no connection to send this over');
+    if (pool === undefined) throw new Failure('Unreachable', 'there is no connection over which to send this request');
     pool.calls++;
     try {
       return await call(pool.http);

@@ -82,7 +82,11 @@ export class TokenVerifier {
     });
     // RFC 7519, 4.1.3: a token for a named audience is not valid for a server without a name.
     if (payload.aud !== undefined) {
-      throw new Failure('TokenRefused', 'the token is meant for a named audience', { retry: 'never' });
+      throw new Failure(
+        'TokenRefused',
+        'the token is meant for a named audience (claim aud), and this server has no such name',
+        { retry: 'never' },
+      );
     }
     return payload;
   }

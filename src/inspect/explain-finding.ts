@@ -53,21 +53,21 @@ function isOfTimeline(finding: Finding): finding is TimelineFinding {
 function explainOfDirectory(finding: DirectoryFinding): string {
   switch (finding.kind) {
     case 'InUse':
-      return `Process ${finding.pid} holds safekeeper.pid: the directory is in use and changes while it is read. Every problem reported here was found twice.`;
+      return `Process ${finding.pid} holds safekeeper.pid: the directory is in use and changes while it is read. So a timeline with a problem was read again, and the second result is shown.`;
     case 'SafekeeperIdMissing':
       return 'There is no safekeeper.id: it is not known which safekeeper the directory belongs to, and a safekeeper or agent needs --id to start on it.';
     case 'SafekeeperIdInvalid':
-      return 'safekeeper.id does not hold a number: no safekeeper starts on this directory. Write its id, decimal digits without a line feed.';
+      return "safekeeper.id does not hold a number: no safekeeper starts on this directory. Write the safekeeper's id into the file, as decimal digits without a line feed.";
     case 'LeftoverTemp':
-      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. Safekeepers never remove such leftovers. restore does before the safekeeper starts, or remove it yourself while no safekeeper runs.`;
+      return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. Safekeepers never remove such leftovers. The command restore removes them before the safekeeper starts. You can also remove it yourself while no safekeeper runs.`;
     case 'Quarantined':
-      return `${finding.path} was moved away. Only its term is still read, when its timeline is restored; remove it once all replicas of that timeline are healthy.`;
+      return `${finding.path} was moved away to quarantine. Its term is still read when the timeline is restored, and a rescue may use its WAL. Remove it once all replicas of that timeline are healthy.`;
     case 'ForeignEntry':
       return `${finding.path} is not a file of a safekeeper. It only takes space; find out where it comes from.`;
     case 'NameNotCanonical':
-      return `${finding.path} is an id in upper case: no safekeeper loads it, because it looks directories up in lower case. Rename it, unless the other name exists.`;
+      return `${finding.path} is an id in upper case: no safekeeper loads it, because safekeepers look directories up in lower case. Rename it to lower case, unless that name exists already.`;
     case 'LinkBroken':
-      return `${finding.path} is a broken symbolic link: no timeline is loaded from there, and a broken link of a tenant prevents the safekeeper's start. Mount or restore its target, or remove it.`;
+      return `${finding.path} is a broken symbolic link: no timeline is loaded from there, and if it stands for a tenant's directory, the safekeeper does not start. Mount or restore its target, or remove it.`;
     case 'SameTimelineTwice':
       return `${finding.paths.join(' and ')} both claim to be timeline ${formatTenantTimelineId(finding.id)}: one is a copy, and only one of them may ever be used. Find out which one is older and move it to quarantine/.`;
     case 'NoSuchTimeline':
@@ -147,9 +147,9 @@ function explainOfControlFile(finding: ControlFileFinding): string {
     case 'ControlFilePartial':
       return 'safekeeper.control.partial is left from an interrupted write. safekeeper.control is valid; the next write replaces the partial file.';
     case 'IdsDiffer':
-      return `The control file belongs to timeline ${formatTenantTimelineId(finding.stated)}, but the directory has the name of another one, so it is not loaded. It was copied or renamed; move it to quarantine/, or back to its own name.`;
+      return `The control file belongs to timeline ${formatTenantTimelineId(finding.stated)}, but the directory is named after another timeline, so it is not loaded. The directory was copied or renamed: move it to quarantine/, or give it its original name.`;
     case 'TermHistoryInvalid':
-      return `The term history is impossible: ${finding.problem}. Elections depend on it, so this replica may win one that it must lose.`;
+      return `The term history is impossible: ${finding.problem}. Elections compare term histories, so a compute may wrongly choose this replica's WAL.`;
     case 'UploadMissing':
       return `The timeline is offloaded, but its control file names no uploaded partial segment: the end of its WAL is lost.`;
     case 'UploadTooShort':
@@ -186,7 +186,7 @@ function explainOfSegments(finding: SegmentFinding): string {
       return `${what}: the safekeeper starts and reports this WAL as present, but cannot send it, so this replica does not protect the timeline.`;
     }
     case 'SegmentsUploaded':
-      return `${capitalize(nameSegments(finding.segments))} ${finding.segments.count === 1n ? 'is' : 'are'} in remote storage only, as in every timeline that was copied from another one. The safekeeper reads this WAL there, but sends no snapshots until the pageservers have it.`;
+      return `${capitalize(nameSegments(finding.segments))} ${finding.segments.count === 1n ? 'is' : 'are'} in remote storage only, as in every replica that was copied from another safekeeper. The safekeeper reads this WAL from remote storage, but sends no snapshots until the pageservers have that WAL.`;
     case 'SegmentSize':
       return `${finding.name} has ${finding.sizeBytes} bytes instead of ${finding.expectedBytes}: a part of its WAL is missing, and snapshots of the timeline are refused.`;
     case 'SegmentTwice':

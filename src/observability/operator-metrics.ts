@@ -88,7 +88,7 @@ export function createOperatorMetrics(registry: Registry, operator: ObservedOper
   return {
     outcomes: new Counter({
       name: `${PREFIX}timeline_outcomes_total`,
-      help: 'Changes in the state of timelines that the operator has reported, by the reason of their event. Refusals count too.',
+      help: 'Events that the operator has reported about timelines (changes of state, and refusals), by reason.',
       labelNames: ['reason'],
       registers,
     }),
@@ -287,12 +287,12 @@ function registerReplacements(registry: Registry, operator: ObservedOperator): v
   gauge('', 'Timelines of a safekeeper that is being replaced.', ({ timelines }) => timelines);
   gauge(
     '_copied',
-    'Timelines of a safekeeper that is being replaced, which have all their replicas again.',
+    'While a safekeeper is being replaced: those of its timelines that have all their replicas again.',
     ({ copied }) => copied,
   );
   gauge(
     '_waiting',
-    'Timelines of a safekeeper that is being replaced, whose compute has not been seen using the new list of safekeepers.',
+    'While a safekeeper is being replaced: those of its timelines whose compute was not yet seen using the new list of safekeepers.',
     ({ waiting }) => waiting,
   );
 }

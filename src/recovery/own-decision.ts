@@ -90,7 +90,7 @@ export function toOwnDecision(
     case 'Inspect':
     case 'Propose':
     case 'Fence':
-      return waitForWitnesses('Waiting for the next read of the members.');
+      return waitForWitnesses('Waiting until the state of the members has been read again.');
     default:
       return assertNever(plan);
   }
@@ -154,7 +154,7 @@ function explainRefusal(
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. If the deletion was not intended, see docs/runbooks/troubleshooting.md#timelinedeleted.';
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
-      return "The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Timelines with different members need a run each.";
+      return "The timeline has no membership configuration, and this safekeeper and its peers are not exactly three. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Run the command once for each set of members.";
     case 'BranchInDoubt':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':

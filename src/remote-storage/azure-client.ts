@@ -63,7 +63,7 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
         const isPart = answer.contentRange?.startsWith(`bytes ${position}-`) === true;
         if (isPart && isWhole(answer.copyStatus)) return await buffer(content).catch(cutOff);
         content.destroy();
-        throw isPart ? unfinishedCopy() : new Error('the response is no part of an object');
+        throw isPart ? unfinishedCopy() : new Error('the response is not the requested byte range of the object');
       } catch (error) {
         if (error instanceof RestError && error.statusCode === BEHIND_THE_END) return new Uint8Array(0);
         throw error;

@@ -29,7 +29,7 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
       // A service that ignores ranges sends the whole object, from its start.
       if (!ContentRange.startsWith(`bytes ${position}-`)) {
         await Body?.transformToWebStream().cancel();
-        throw notFromS3('is no part of an object');
+        throw notFromS3('is not the requested byte range of the object');
       }
       return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
     } catch (error) {

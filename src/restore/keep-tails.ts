@@ -81,7 +81,7 @@ async function settle({ own, log }: Options, spare: Spare, signal: AbortSignal):
     const to = await spare.keep();
     log.warn(
       { ...fieldsOf(spare), to },
-      'the replica has lost WAL since an earlier start, so the copy of that WAL stays in quarantine',
+      "an earlier start copied the end of this replica's WAL to quarantine. The replica has lost that WAL since, so the copy is kept",
     );
   } catch (error) {
     log.warn({ ...fieldsOf(spare), problem: describeError(error) }, 'cannot tidy up the quarantine');

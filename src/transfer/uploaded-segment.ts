@@ -104,7 +104,7 @@ async function findOwnSegment(
     );
   }
   if (offloadProblem(controlFile) !== undefined) {
-    throw invalidSnapshot(`its partial segment ${shown} ends before the WAL did when it was offloaded`);
+    throw invalidSnapshot(`its partial segment ${shown} ends before the LSN at which the timeline was offloaded`);
   }
   const key = remoteObjectKey(controlFile, uploaded.name);
   if (remoteStorage !== undefined && !(await remoteStorage.exists(key, signal))) {

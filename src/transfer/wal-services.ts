@@ -36,6 +36,6 @@ export class WalServices {
 /** What people can do to have the WAL service of a donor used, which sends timelines that its snapshots cannot. */
 export function walServiceRemedy(host: string): string {
   return host.startsWith('https:')
-    ? 'give its WAL service (--listen-pg) TLS with --enable-tls-wal-service-api, or name it with http://'
+    ? 'enable TLS for its WAL service (--listen-pg) with --enable-tls-wal-service-api, or give its address with http://'
     : 'make its WAL service (--listen-pg) reachable from here';
 }

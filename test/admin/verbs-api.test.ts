@@ -74,12 +74,17 @@ describe('approve', () => {
   });
 
   test.each([
-    ['there is no proposal', redundantStatus(), undefined, /has no open proposal\. Its status: Safe: every member/],
+    [
+      'there is no proposal',
+      redundantStatus(),
+      undefined,
+      /has no open proposal \(.*\)\. Its status: Safe: every member/,
+    ],
     [
       'the operator has not read it',
       undefined,
       undefined,
-      /has no open proposal\. Its status: the operator has not read it yet/,
+      /has no open proposal \(.*\)\. Its status: the operator has not read it yet/,
     ],
     ['it may lose WAL', quorumLostStatus(), undefined, /may lose WAL, so an approval is not enough/],
     ['another one is open', proposedStatus('new'), 'old', /the open proposal for timeline a is new, not old/],

@@ -167,7 +167,7 @@ test.each([
   [['approve'], 'names are missing'],
   [['approve', '-l', ''], 'names are missing'],
   [['approve', 'x', '-l', 'a=b'], 'give either names or a selector, not both'],
-  [['pause', 'skc', '-l', 'a=b'], 'labels select timelines'],
+  [['pause', 'skc', '-l', 'a=b'], 'labels select only timelines'],
   [['approve', 'x', 'y', '--proposal', 'id'], 'one timeline at a time'],
   [['force-donor', 'x', '-l', 'a=b'], "unknown option '-l'"],
   [['approve', 'skt'], '"skt" is a type: write skt NAME'],

@@ -174,7 +174,7 @@ describe('exit codes', () => {
   test.each([
     [[], 'no peers: name the other safekeepers with --peer'],
     [['--peer', 'sk-1:7676'], 'It must be a URL such as http://sk-1:7676.'],
-    [['--peer', REFUSING_URL, '--members', '1,1'], 'It must be different safekeeper ids, for example 1,2,3.'],
+    [['--peer', REFUSING_URL, '--members', '1,1'], 'It must be a list of different safekeeper ids, for example 1,2,3.'],
     [['--peer', REFUSING_URL, '--concurrency', '0'], 'It must be a whole number from 1 to 1000.'],
     [['--peer', REFUSING_URL, '--on-partial', 'maybe'], 'Allowed choices are fail, continue, wait.'],
     [['--peer', REFUSING_URL, '--missing', '--only-if-empty'], 'cannot be used with option'],

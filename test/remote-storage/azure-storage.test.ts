@@ -190,7 +190,7 @@ describe('Azure Blob Storage that misbehaves', () => {
     await using storage = open(stub.url);
     await expect(storage.read(FROM, 512, 100, never)).rejects.toMatchObject({
       reason: 'RemoteStorageFailed',
-      message: expect.stringContaining('no part of an object') as unknown,
+      message: expect.stringContaining('not the requested byte range') as unknown,
     });
   });
 

@@ -134,7 +134,7 @@ describe('S3 that misbehaves', () => {
     await using storage = open(stub.endpoint);
     await expect(storage.read(FROM, 512, 100, never)).rejects.toMatchObject({
       reason: 'RemoteStorageFailed',
-      message: expect.stringContaining('no part of an object') as unknown,
+      message: expect.stringContaining('not the requested byte range') as unknown,
     });
   });
 

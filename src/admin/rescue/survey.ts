@@ -204,11 +204,11 @@ function noteOnWait(session: Session, id: number, pod: string | undefined, dataD
   const name = nameSafekeepers([id]);
   if (pod === undefined || dataDirectory === undefined)
     return {
-      problem: `The log of restore says what ${name} waits for. If that will never happen, start the safekeeper with the command in that log.`,
+      problem: `The log of restore says what ${name} waits for. If the wait cannot end, start the safekeeper with the command in that log.`,
     };
   const words = ['touch', `${dataDirectory}/safekeeper-operator.start-now`];
   return {
-    problem: `The pod of ${name} waits in its restore container, whose log says what it waits for. If that will never happen, start the safekeeper with its disk as it is.`,
+    problem: `The pod of ${name} waits in its restore container, whose log says what it waits for. If the wait cannot end, start the safekeeper with its disk as it is.`,
     command: commandOf({ kind: 'Exec', pod, container: 'restore', words }, session),
   };
 }

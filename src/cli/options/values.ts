@@ -115,7 +115,8 @@ export function lacksScheme(text: string): boolean {
 export function fencingOption(): Option {
   return new Option(
     '--fencing <when>',
-    "when a connected compute's walproposer may be restarted: at once, after 15 s without an idle moment, or never",
+    "when a connected compute's walproposer may be restarted. Always: at once; WhenIdle: only after waiting 15 s " +
+      'for the compute to disconnect; Never',
   )
     .choices(FENCING_POLICIES)
     .default('Always');

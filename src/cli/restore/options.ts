@@ -94,14 +94,15 @@ export function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--own-url <url>',
-      'address of this safekeeper, written as in --peer: restore skips it in that list, and listens on it for peers that are being ' +
-        'restored, too',
+      'address of this safekeeper, written as in --peer: restore skips this address among the peers, and listens on ' +
+        'it to respond to peers that run restore at the same time',
       parseUrlArgument,
     )
     .option(
       '--peer-claim <name>',
-      'PersistentVolumeClaim of each safekeeper, with {pod} for the first part of its address; restore does not wait ' +
-        'for a peer whose claim does not exist, provided that the claim for --own-url does',
+      "name of each safekeeper's PersistentVolumeClaim, such as data-{pod}, where {pod} is the first part of its " +
+        "host name; restore does not wait for a peer whose claim does not exist, provided that this safekeeper's own " +
+        'claim (see --own-url) exists',
       parseClaim,
     )
     .option('--tls-cert <file>', 'certificate (PEM) for an --own-url with https')
@@ -123,14 +124,15 @@ export function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--timelines-file <file>',
-      'restore only the timelines in this file, which may be repeated: lines <tenant id>/<timeline id>; a storage ' +
-        'controller must still name them',
+      'restore only the timelines in this file, one <tenant id>/<timeline id> a line; with a storage controller, ' +
+        'only those that the controller also assigns to this safekeeper; may be repeated',
       (path: string, before?: readonly string[]) => [...new Set([...(before ?? []), path])],
     )
     .addOption(
       new Option(
         '--only-if-empty',
-        'if the disk has timelines, always let the safekeeper start, after bad and missing replicas were restored or sealed (the default)',
+        'on a disk that has timelines: restore or seal the bad and missing replicas, then always let the safekeeper ' +
+          'start (the default)',
       ).conflicts(['missing', 'replaceHollow']),
     )
     .option('--missing', 'treat a disk with timelines like an empty one: wait for all peers, and follow --on-partial')
@@ -163,7 +165,8 @@ function addBounds(command: Command): Command {
     .addOption(
       new Option(
         '--on-partial <what>',
-        'what to do if some timelines cannot be restored: fail exits with code 4; continue seals them and exits with 0; wait tries again, but seals them if the operator can restart the pod later',
+        'what to do if some timelines cannot be restored: fail exits with code 4; continue seals them and exits with ' +
+          '0; wait keeps trying, or seals them if the operator can restart the pod later for another attempt',
       )
         .choices(['fail', 'continue', 'wait'])
         .default('fail'),
@@ -214,7 +217,7 @@ export function parseIds(text: string, before: readonly SafekeeperId[] = []): Sa
   const ids = given.join() === before.join() ? given : [...before, ...given];
   const known = ids.filter((id) => id !== undefined);
   if (known.length === ids.length && new Set(known).size === ids.length) return known;
-  throw new InvalidArgumentError('It must be different safekeeper ids, for example 1,2,3.');
+  throw new InvalidArgumentError('It must be a list of different safekeeper ids, for example 1,2,3.');
 }
 
 function parseCount(text: string): number {

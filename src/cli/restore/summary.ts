@@ -54,8 +54,8 @@ export function summaryLines(summary: RestoreSummary): string[] {
     ...describeDeparted(summary.departed),
     ...(summary.leavesMark === true
       ? [
-          'An earlier restore here used another list of timelines: run it once without --timelines-file, so that this ' +
-            'disk counts as completely restored.',
+          'An earlier, unfinished restore of this disk used another list of timelines. Run restore once without ' +
+            '--timelines-file, so that this disk counts as completely restored.',
         ]
       : []),
   ];
@@ -89,7 +89,7 @@ function explain(summary: RestoreSummary): string[] {
   }
   if (starts === 'Unrepaired')
     return [
-      'The safekeeper can start: the replicas that were not restored cannot vote with missing WAL. The next start tries them again.',
+      'The safekeeper can start: the replicas that were not restored cannot vote with missing WAL. The next start tries again to restore them.',
     ];
   if (starts === 'Ordered')
     return ['A user has ordered the start. The operator restores what is missing, as far as it can.'];

@@ -26,7 +26,10 @@ export function approveCommand(program: string): Command {
     new Command('approve').description('run the proposed recoveries of timelines'),
     new NameArgument('[names...]', 'timelines: NAME, skt/NAME or skt NAME…', 'proposed'),
   )
-    .option('--proposal <id>', 'approve only if the open proposal has this id; for one timeline')
+    .option(
+      '--proposal <id>',
+      'approve only if the proposed recovery has this id (status.proposal.id); for one timeline',
+    )
     .action(async (args: string[], flags: ApproveFlags) => {
       if (flags.proposal !== undefined) parseOne(args);
       await forEachChosen(args, flags, 'proposed', (session, target) => approve(session, target, flags.proposal));
@@ -35,7 +38,7 @@ export function approveCommand(program: string): Command {
     [`${program} approve NAME`, 'approve the proposal that is open now'],
     [
       `${program} approve -l ${labels.cluster}=main`,
-      'approve all proposals of a cluster, for example after a lost disk',
+      'approve all proposed recoveries of a cluster, for example after a lost disk',
     ],
     [`${program} approve NAME -n neon --proposal ID`, 'approve exactly this proposal, or nothing'],
   ]);
@@ -52,7 +55,7 @@ export function forceDonorCommand(program: string): Command {
   )
     // Several words are allowed, because the first may be a type, but only one timeline.
     .usage('[options] <name>')
-    .option('--proposal <id>', 'act only if the open proposal has this id')
+    .option('--proposal <id>', 'act only if the proposed recovery has this id (status.proposal.id)')
     .option('-y, --yes', 'do not ask; the loss is still printed')
     .action(async (args: string[], flags: ForceDonorOptions & VerbFlags) => {
       const target = parseOne(args);

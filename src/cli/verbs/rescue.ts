@@ -33,7 +33,7 @@ export function rescueCommand(program: string): Command {
     new Command('rescue').description('bring back timelines whose quorum is lost, from the WAL and data that are left'),
     new NameArgument(
       '[names...]',
-      'timelines (NAME, skt/NAME) or clusters (skc/NAME); by default all of the namespace',
+      'timelines (NAME, skt/NAME) or clusters (skc/NAME); by default all in the namespace',
       'any',
     ),
   )
@@ -68,7 +68,7 @@ export function rescueCommand(program: string): Command {
       process.exitCode = EXITS[await rescue(session, { ...options, isJson: output === 'json' })];
     });
   return withExamples(command, [
-    [`${program} rescue -n neon`, 'print what is left and what is lost, ask, and follow the operator'],
+    [`${program} rescue -n neon`, 'print what is left and what is lost, ask for confirmation, and show the progress'],
     [`${program} rescue -l ${labels.tenant}=TENANT --dry-run`, 'only the plan, for one tenant'],
     [`${program} rescue skc/main --gone 3`, 'without safekeeper 3, whose node is gone'],
   ]);

@@ -105,14 +105,14 @@ export function replaceCommand(program: string): Command {
 export function drainCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('drain')
-      .description('move the timelines of a safekeeper that still runs to another one')
+      .description('move the timelines of a running safekeeper to another safekeeper')
       .argument(
         '<safekeeper>',
         'id of the safekeeper to take out of service, or name of its pod',
         parseSafekeeperOrPod,
       ),
   )
-    .option('--to <id>', 'id or pod of the safekeeper that gets them', parseSafekeeperOrPod)
+    .option('--to <id>', 'id or pod of the safekeeper that gets the timelines', parseSafekeeperOrPod)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'stop the drain: move no further timelines')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')

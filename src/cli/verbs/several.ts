@@ -50,7 +50,7 @@ export function checkSelector(args: readonly string[], labelSelector: string): v
     throw badUsage('--selector has an empty part: give labels such as key=value, separated by commas');
   const targets = parseTargets(args);
   checkScope({ namespace: '', labelSelector, targets });
-  if (targets.kinds.includes('cluster')) throw badUsage('labels select timelines: write clusters by their names');
+  if (targets.kinds.includes('cluster')) throw badUsage('labels select only timelines: give clusters by their names');
 }
 
 /**

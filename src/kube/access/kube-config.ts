@@ -142,7 +142,7 @@ function readKubeconfig(file: string): Fields {
   // Only the first document counts, and of a repeated key the last value.
   const first = text.split(/^(?:---|\.\.\.)(?=\s|$)/m).find((document) => /^[ \t]*[^\s#%]/m.test(document));
   const content = loadYaml(first ?? '{}', { json: true });
-  if (!isRecord(content)) throw new Error('it is no mapping with clusters, users and contexts');
+  if (!isRecord(content)) throw new Error('it is not a YAML mapping with clusters, users and contexts');
   return {
     'current-context': textOf(content['current-context']),
     users: entries(content.users, 'user', (user) => user),

@@ -70,7 +70,10 @@ export class CrdGaps {
     const parts = [...this.unknown].filter((part) => !this.logged.has(part));
     for (const part of parts) this.logged.add(part);
     if (parts.length > 0) {
-      this.log.warn({ resource: this.type.plural, parts }, 'The CRD is older than this operator, which leaves out');
+      this.log.warn(
+        { resource: this.type.plural, parts },
+        'The CRD is older than this operator, which leaves out the parts that the CRD does not know',
+      );
     }
     return true;
   }

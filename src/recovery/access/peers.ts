@@ -80,7 +80,7 @@ export class Peers {
     if (id === this.options.ownId || other !== undefined) {
       const why =
         other === undefined
-          ? 'the id of this data directory: if that is its own address, leave it out of --peer; otherwise'
+          ? "the id of this data directory: if that URL is this safekeeper's own address, leave it out of --peer; otherwise"
           : `like ${other.url}: if both are one safekeeper, name it once; otherwise`;
       throw new Failure('SafekeeperIdConflict', `${url} responds with id ${id}, ${why} two safekeepers have one id`, {
         retry: 'never',

@@ -61,7 +61,7 @@ export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerC
     const own = splitHost(ownUrl);
     if (splitHost(url).rest !== own.rest) {
       const message =
-        "--peer-claim is ignored for a peer whose address differs from --own-url in more than the pod's name, so restore waits for that peer";
+        '--peer-claim is ignored for this peer, because its host name has another domain than --own-url. So restore cannot tell whether the peer has a disk, and waits for it';
       warnOnce({ peer: url, ownUrl }, message);
       return false;
     }

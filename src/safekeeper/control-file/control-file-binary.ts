@@ -60,7 +60,8 @@ export class BinaryReader {
 
   option<Value>(field: string, readValue: () => Value): Value | null {
     const tag = this.u8(field);
-    if (tag > 1) throw invalid(`${field} is an option with the tag ${tag} (0 and 1 exist)`);
+    if (tag > 1)
+      throw invalid(`${field} is an optional value with the tag ${tag}, but only 0 (absent) and 1 (present) are valid`);
     return tag === 0 ? null : readValue();
   }
 

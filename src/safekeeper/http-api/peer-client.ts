@@ -36,7 +36,7 @@ export class PeerClient extends WalClient {
       stream.body.destroy();
       throw new Failure(
         'UnexpectedAnswer',
-        `${this.url}: the snapshot has neither a length nor chunks, so a truncated one could not be noticed`,
+        `${this.url}: the snapshot has neither a length nor chunks (Content-Length, Transfer-Encoding), so a truncation would go unnoticed`,
       );
     }
     const sent = stream.headers['content-encoding'];

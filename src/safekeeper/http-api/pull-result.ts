@@ -66,8 +66,8 @@ export function pullRequestToJson({ timeline, hosts, membership }: PullRequest) 
  */
 const TOO_FEW_ANSWERS_CAUSE =
   "the recipient could not read the donor's status, which it asks for with its own token and certificates: " +
-  'start it with --auth-token-path (safekeepers since May 2025 do not read SAFEKEEPER_AUTH_TOKEN) and, for HTTPS, ' +
-  '--ssl-ca-file, and make sure that it reaches the donor';
+  'start the recipient with --auth-token-path (safekeepers since May 2025 do not read SAFEKEEPER_AUTH_TOKEN) ' +
+  'and, for HTTPS, --ssl-ca-file, and make sure that it reaches the donor';
 
 const pulledSchema = z.object({ safekeeper_host: z.string().nullable() });
 

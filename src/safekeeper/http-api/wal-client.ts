@@ -63,7 +63,11 @@ export class WalClient extends SafekeeperClient {
     using deadline = startDeadline(OPEN_TIMEOUT_MS, 'opening the WAL service', signal);
     const tls = this.needsTls ? SSL_REQUEST : undefined;
     const connection = await this.sender.connectBeside?.(this.url, port, deadline.signal, tls);
-    if (connection === undefined) throw new Failure('WalNotStreamed', `${this.url} is not the address of a whole host`);
+    if (connection === undefined)
+      throw new Failure(
+        'WalNotStreamed',
+        `${this.url} is not the address of a whole host (a URL without a path), so its WAL service cannot be reached`,
+      );
     const { reader, token } = connection;
     try {
       return await untilAborted(talk(reader, token), deadline.signal);

@@ -31,7 +31,8 @@ export function parseTargets(args: readonly string[]): Targets {
   if (!first.includes('/') && kinds.every((kind) => kind !== undefined)) {
     const [kind, another] = kinds;
     if (rest.length === 0) return { kinds, named: [] };
-    if (another !== undefined || kind === undefined) throw badUsage('names need one type: TYPE NAME… or TYPE/NAME…');
+    if (another !== undefined || kind === undefined)
+      throw badUsage('names need one type: write TYPE NAME… or TYPE/NAME…');
     const named = rest.map((name) => {
       if (name.includes('/'))
         throw badUsage(`there is no need for the type in "${name}": write ${first} ${name.replace(/^.*\//, '')}`);
@@ -44,7 +45,7 @@ export function parseTargets(args: readonly string[]): Targets {
 
 /** The same for commands that need names. */
 export function parseNamed(args: readonly string[]): readonly Target[] {
-  if (args.length === 0) throw badUsage('names are missing: NAME…, or labels with -l');
+  if (args.length === 0) throw badUsage('names are missing: give NAME…, or select by labels with -l');
   const { named } = parseTargets(args);
   if (named.length === 0) throw badUsage(`"${args.join(' ')}" is a type: write ${args.join(' ')} NAME`);
   return named;

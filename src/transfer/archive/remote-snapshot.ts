@@ -98,7 +98,7 @@ export async function openRemoteSnapshot(
   const last = segmentNumber(lsn(end.flushLsn - 1n), walSegmentSize);
   const count = Number(last - first) + 1;
   if (count > limits.snapshotSegmentCountMax) {
-    const problem = `the archive would have ${count} segments, more than ${limits.snapshotSegmentCountMax}: begin later, at most ${formatLsn(end.flushLsn)}`;
+    const problem = `the archive would have ${count} segments, more than ${limits.snapshotSegmentCountMax}: begin later with --since, at most at ${formatLsn(end.flushLsn)}`;
     throw new Failure('TooManySegments', problem, { retry: 'never' });
   }
   const fromLsn = segmentStart(first, walSegmentSize);

@@ -44,12 +44,15 @@ export function chooseDonor(peers: readonly IdentifiedPeer[], statuses: readonly
   });
   const [best] = mostAdvanced(candidates);
   if (best === undefined) {
-    throw new Failure('NoDonor', 'no host that has the timeline reports a safekeeper id of its own');
+    throw new Failure(
+      'NoDonor',
+      'no host that has the timeline reports a safekeeper id of its own (one that no other host uses)',
+    );
   }
   const ahead = statuses.find(({ status }) => compareLogEnds(status, best) > 0);
   if (ahead !== undefined) {
     const lack = `${ahead.host} has WAL that ${best.peer.host} lacks`;
-    throw new Failure('NoDonor', `${lack}, but reports no safekeeper id of its own`);
+    throw new Failure('NoDonor', `${lack}, but reports no safekeeper id of its own (one that no other host uses)`);
   }
   return best.peer;
 }

@@ -97,7 +97,8 @@ export class SegmentMembers {
   private check(member: TarMember): SegmentNumber {
     const { expected, walSegmentSize } = this;
     const shown = quote(member.name);
-    if (expected === undefined) throw invalidSnapshot(`it holds ${shown} though its control file asks for no segments`);
+    if (expected === undefined)
+      throw invalidSnapshot(`it holds ${shown} though according to its control file it should have no segments`);
     const parsed = parseSegmentFileName(member.name, walSegmentSize);
     if (parsed === undefined) throw invalidSnapshot(`it holds ${shown}, which is not a name of a WAL segment`);
     if (parsed.segment !== expected) {

@@ -241,7 +241,7 @@ describe('an unusable kubeconfig has a message in one sentence', () => {
     ],
     ['no server', () => kubeconfig({}, {}), /has no cluster "main" with a server/],
     ['no YAML', () => written('token: [secret'), /^the kubeconfig \S+ cannot be read: [a-z ]+ \(\d+:\d+\)$/],
-    ['a text', () => written('secret'), /^the kubeconfig \S+ cannot be read: it is no mapping/],
+    ['a text', () => written('secret'), /^the kubeconfig \S+ cannot be read: it is not a YAML mapping/],
     ['an empty file', () => written('# nothing\n\n'), /^the kubeconfig \S+ has no contexts$/],
     [
       'what kubectl leaves of one',

@@ -242,7 +242,7 @@ describe('a recipient of such a snapshot', () => {
     ['an unfinished upload', 'it is offloaded, but has no partial segment', { partialBackup: [InProgress] }],
     [
       'a segment that is too short',
-      'ends before the WAL did',
+      'ends before the LSN at which the timeline was offloaded',
       { partialBackup: [{ ...uploaded(nameOf(4)), flushLsn: lsn(0x4800028n) }] },
     ],
   ])('refuses %s', async (_what, problem, change) => {
