@@ -15,7 +15,7 @@ export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 /** Totals over all timelines of a cluster. */
 export interface Census {
   readonly counts: TimelineCounts;
-  /** The distinct assessments (see state/assessment.ts) of the timelines that are degraded. */
+  /** The states of the timelines that are degraded (see state/assessment.ts). A state that several timelines share appears once. */
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
   /**
@@ -38,8 +38,8 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * A timeline, as `tenant/timeline`, whose term is ahead of the operator's clock. Fences derive their terms from the time, and this
-   * timeline's term is already higher than that.
+   * One timeline, as `tenant/timeline`, whose term is higher than a fence would choose now. A fence derives its term from the current time,
+   * so this term lies in the future by the operator's clock.
    */
   readonly aheadOfClock: string | undefined;
   /**

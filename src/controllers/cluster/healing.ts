@@ -6,17 +6,17 @@ export interface HealingFacts {
   readonly counts: TimelineCounts;
   /** Whether a safekeeper waits for `restore`. */
   readonly isRefilling: boolean;
-  /** How many timelines `restore` has yet to copy; undefined unless that has just been read. */
+  /** How many timelines `restore` has yet to copy. Undefined if that number was not read for this update of the status. */
   readonly refillRemaining: number | undefined;
 }
 
 /**
- * No rate is estimated before this time has passed, because timestamps are whole seconds and the first copies end
- * together.
+ * The rate of healing is estimated only after this time. An earlier estimate would be wrong, because timestamps are whole seconds, and the
+ * first copies all end at about the same time.
  */
 const MEASURED_MS_MIN = 2_000;
 
-/** The progress of copies, carried on from the last status. Undefined while none is running or queued. */
+/** Updates the progress of recoveries or of a refill (`status.healing`). Undefined while no copy is running or queued. */
 export function healingOf(
   before: SafekeeperClusterStatus,
   { counts, isRefilling, refillRemaining }: HealingFacts,

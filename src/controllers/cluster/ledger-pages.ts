@@ -49,8 +49,8 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
 }
 
 /**
- * Removes the ledger data of deleted clusters from the ConfigMaps. A cluster's journal (see state/ledger.ts) is removed last. So if the
- * journal is gone, nothing else of that cluster is left, and the other ConfigMaps need not be read.
+ * Removes the data of deleted clusters from the ledger's ConfigMaps. The ConfigMap for recent changes (`JOURNAL`) is cleaned last. So if
+ * that ConfigMap has no data of a deleted cluster, the other ConfigMaps have none either, and need not be read.
  */
 export async function removeOrphanedPages(
   client: LedgerClient,

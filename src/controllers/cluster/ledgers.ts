@@ -25,14 +25,14 @@ export interface LedgersOptions {
 interface Open {
   readonly table: TimelineTable;
   readonly ledger: Ledger;
-  /** Monotonic time of the last check of a stored page. */
+  /** Monotonic time at which one of the ledger's ConfigMaps was last checked for changes by somebody else. */
   checkedAtMs: number | undefined;
   savedAtMs: number;
 }
 
 /**
- * The pause between two writes of the ledger, so that changes are written together. The pause grows by `SHARD_PAUSE_MS` for each of the
- * ledger's shards that was just written. The longest pause is 44 s, so a change is still stored within a minute.
+ * The pause between two writes of the ledger, so that changes are written together. A write usually changes one ConfigMap. The pause grows
+ * by `SHARD_PAUSE_MS` for each further ConfigMap that was written. The longest pause is 44 s, so a change is still stored within a minute.
  */
 const WRITE_PAUSE_MS = 20_000;
 const SHARD_PAUSE_MS = 1_500;
@@ -157,8 +157,8 @@ export class Ledgers {
   }
 
   /**
-   * Moves entries from the ledger's journal into its shards. A failure is only logged, because the journal still has
-   * every change.
+   * Moves entries from the ledger's ConfigMap for recent changes to its other ConfigMaps. A failure is only logged, because the entries
+   * then stay where they are, and nothing is lost.
    */
   private async compact(key: ObjectKey, ledger: Ledger, signal: AbortSignal): Promise<number> {
     try {
@@ -168,7 +168,7 @@ export class Ledgers {
       const fields = { cluster: key, detail: describeError(error) };
       this.options.log.warn(
         fields,
-        "One of the ConfigMaps with the timelines' positions was not written. Its entries stay in the first ConfigMap",
+        "One of the ConfigMaps with the timelines' positions was not written. Nothing is lost: its entries stay in the ConfigMap for recent changes",
       );
       return 0;
     }

@@ -16,7 +16,7 @@ export function censusOf({ key, timelines, migrations, presence, schedule }: Clu
   );
 }
 
-/** The safekeepers that the operator may restart now, each with the timelines that need it and the cause. */
+/** The safekeepers that the operator may restart now for a repair or a rescue, each with the timelines that need the restart, and why. */
 export function repairsOf(
   cluster: ClusterRuntime,
   crashing: readonly SafekeeperId[] = [],
@@ -31,7 +31,10 @@ export function repairsOf(
   return isAutomatic ? repairs : new Map([...repairs].filter(([, { cause }]) => cause === 'Rescuing'));
 }
 
-/** The other safekeepers that a rescue may restart together with this one. None while any timeline is unknown. */
+/**
+ * The other safekeepers that a rescue may restart together with this one. Empty while the cluster may have timelines that the operator does
+ * not know.
+ */
 export function restartsWith({ timelines }: ClusterRuntime, id: number): number[] {
   if (timelines.unnamedCount + timelines.unseenCount > 0) return [];
   const group = findRestartGroup([...timelines.values()]).map(Number);

@@ -13,7 +13,7 @@ import { sentence } from '../../base/text.ts';
 import type { Alarm } from '../../domain/advice.ts';
 import { NOTICE_STEPS } from '../../domain/next-steps/notice-steps.ts';
 
-/** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
+/** Problems that are each reported in a condition of their own in the cluster's status, with the reason as the condition's type. */
 export const NOTICE_REASONS = [
   'AnotherOperator',
   'DefinitionsOutdated',
@@ -35,14 +35,14 @@ export interface Notice extends ConditionClaim {
 
 export interface NoticesOptions {
   readonly lease: OperatorLease | undefined;
-  /** Returns a message with the fields that the CRDs on the API server lack; undefined when there are none. */
+  /** Returns a message that names the fields which the installed CRDs lack. Undefined if the CRDs lack no field. */
   readonly outdated: () => string | undefined;
 }
 
 /** Finds problems with the installation of the operator, not with a cluster. */
 export class Notices {
   private readonly options: NoticesOptions;
-  /** Clusters whose status has named our own lease at some time. */
+  /** Clusters whose status has, at some time, named this operator's leader-election Lease. */
   private readonly claimed = new Set<ObjectKey>();
 
   constructor(options: NoticesOptions) {
@@ -55,8 +55,8 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // A foreign Lease in the status shows that another operator is running only if it has replaced our own Lease there. If we have never
-    // written ours, the foreign Lease may be left from an earlier installation.
+    // The status names the Lease of the operator that manages the cluster. A different Lease there shows that a second operator is running
+    // only if it has replaced ours. If the status has never named ours, the other Lease may be left from an earlier installation.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(

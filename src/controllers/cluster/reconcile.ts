@@ -121,8 +121,8 @@ export class ClusterReconciler {
   };
 
   /**
-   * The newest version of the object, if its settings are unchanged. `ClusterSummary` may write the status during a
-   * scan. A write for the older version would then be refused, and the whole scan repeated.
+   * The newest cached version of the SafekeeperCluster, if its settings are unchanged. `ClusterSummary` may write the status during a scan.
+   * The API server would then refuse a write that is based on the older version, and the whole scan would be repeated.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
@@ -274,7 +274,7 @@ export class ClusterReconciler {
     const { namespace } = object.metadata;
     const found = discovery ?? { safekeepers: [] };
     const excluded = await findExcluded(this.options.client, namespace, selectors, found, signal);
-    // Keep the ids but not the addresses, which the new settings may change.
+    // Keep the safekeepers' ids but not their addresses, because the changed `spec.discovery` may give them other addresses.
     return new Map([...safekeepers.keys()].filter((id) => !excluded.has(id)).map((id) => [id, undefined]));
   }
 
@@ -297,8 +297,8 @@ export class ClusterReconciler {
   }
 
   /**
-   * The cluster's table of timelines. A cluster that was deleted and created again gets a new table, which also ends
-   * its alarms.
+   * The cluster's table of timelines. A SafekeeperCluster that was deleted and created again gets a new table, so the losses that the old
+   * object reported are forgotten.
    */
   private async tableOf(cluster: SafekeeperCluster, signal: AbortSignal): Promise<TimelineTable> {
     const { registry, objects, ledgers, clock } = this.options;

@@ -33,8 +33,8 @@ export class Refills {
   }
 
   /**
-   * How many timelines are still to be copied: those that these safekeepers last listed, minus those on their disks.
-   * Undefined if that was not read this time.
+   * How many timelines the running `restore` containers have yet to copy: the timelines that their safekeepers last listed, minus those
+   * that are on the disks by now. Undefined if no new read was due, or if the read failed.
    */
   async readRemaining(cluster: ClusterRuntime, signal: AbortSignal): Promise<number | undefined> {
     const waiting = [...cluster.safekeepers.keys()].filter((id) => cluster.isWaiting(id));

@@ -18,7 +18,7 @@ export interface ClusterReporterOptions {
   readonly log: Logger;
   /** The lease of this operator; undefined when it runs without one. */
   readonly lease?: OperatorLease | undefined;
-  /** Adds the protection controller's fields to a status. */
+  /** Adds to a cluster's status the fields that the protection controller owns. That controller looks after the pods with `restore`. */
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
   /**

@@ -26,7 +26,7 @@ const NEEDED: LastingBlocker = {
   isPassing: false,
 };
 
-/** The view of a cluster that the protection controller gets. */
+/** What the protection controller, which looks after the pods with `restore`, may know about a scanned cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;

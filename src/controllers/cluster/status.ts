@@ -36,7 +36,10 @@ import { startsOf } from './starts.ts';
 import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
 import { storeMessage } from '../../api/command.ts';
 
-/** The status of a scanned cluster. Without `refillRemaining`, the last progress of `restore` stays. */
+/**
+ * Builds the status of a scanned cluster. `refillRemaining` is the number of timelines that `restore` has yet to copy. If it is undefined,
+ * the progress of a refill is kept from the last status.
+ */
 export function buildClusterStatus(
   object: SafekeeperCluster,
   cluster: ClusterRuntime,
@@ -97,7 +100,7 @@ export function buildProblemStatus(
     observedGeneration: generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    // Keep the safekeepers that this spec has found, because their pods may be gone by the time the problem is solved.
+    // Keep the list of safekeepers if it was found with the current spec. Their pods may be gone by the time the problem is solved.
     safekeepers: object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined,
     missing: object.status?.missing,
     baselines: object.status?.baselines,
@@ -177,7 +180,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
 function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: SafekeeperClusterStatus): boolean {
   return safekeepers.some(({ id, disk }) => {
     const known = before.safekeepers?.find((each) => each.id === id)?.disk;
-    // If the new status has no value, that is no reason to write it: after a restart the operator has not read the free space yet.
+    // Do not write the status only because the free space has become unknown. After a restart the operator has not read it yet.
     if (disk === undefined || known === undefined) return disk !== undefined;
     return Math.abs(disk.freeBytes - known.freeBytes) > disk.capacityBytes / 100;
   });
@@ -204,7 +207,7 @@ export function clusterEvents(before: SafekeeperClusterStatus, after: Safekeeper
   if (is.reason === 'InternalError') return [...events, { type: 'Warning', reason: is.reason, message }];
   // No warning for a member that has just returned and is catching up.
   if (is.status === 'Unknown' || is.reason === 'ReplicaDetached') return events;
-  // The cast is safe, because only the operator's own verdicts set this reason.
+  // The cast to `Reason` is safe, because only the operator writes the condition `Ready`.
   if (is.status === 'False') return [...events, { type: 'Warning', reason: is.reason as Reason, message }];
   return was?.status === 'False' && !isPlanned(before)
     ? [...events, { type: 'Normal', reason: 'Recovered', message }]
@@ -240,7 +243,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // If no timeline is known but no safekeeper could be read either, there may still be timelines.
+  // A count of zero timelines proves nothing if no safekeeper could be read. There may be timelines that the operator has not seen.
   const isUnread = census.counts.total === 0 && !census.maintenance.allowed;
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];

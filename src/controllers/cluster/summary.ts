@@ -22,12 +22,12 @@ interface Turns {
 }
 
 const INTERVAL_MIN_MS = 1_000;
-/** The largest share of time that routine and urgent updates may take while timelines change continuously. */
+/** The largest share of the operator's time that it spends on building a cluster's status, for routine and for urgent updates. */
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
 /**
- * Routine updates come at least this often, so that people see current figures, unless they would take more of the time
- * than `URGENT_SHARE_MAX`.
+ * While timelines change, the cluster's status is updated at least this often, so that people see current figures. The interval is longer
+ * only if building the status would otherwise take a larger share of the time than `URGENT_SHARE_MAX`.
  */
 const ROUTINE_INTERVAL_MS = 10_000;
 

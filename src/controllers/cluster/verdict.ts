@@ -17,8 +17,8 @@ import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
   /**
-   * The causes for which advice is appended to the cluster's message. Absent if the advice is given elsewhere: in the timelines' statuses,
-   * or in the status of a node outage.
+   * The causes of the cluster's problem. The cluster's message ends with advice for them. Absent if the advice is given elsewhere: in the
+   * timelines' statuses, or in the status of a node outage.
    */
   readonly causes?: readonly Cause[] | undefined;
 }
@@ -160,7 +160,7 @@ function judgeFaults(
   return judgeRedundant(cluster, { counts, detached }, figures, views);
 }
 
-/** For a cluster in which all safekeepers respond, and no timeline is known to lack a replica. */
+/** The conditions and the message of a cluster in which all safekeepers respond, and no timeline is known to lack a replica. */
 function judgeRedundant(
   cluster: ClusterRuntime,
   { counts, detached }: Pick<Census, 'counts' | 'detached'>,
@@ -228,7 +228,7 @@ export function describeUnavailable(count: number): string {
 }
 
 function allDisksEmpty(count: number): ClusterVerdict {
-  const message = `all safekeepers were empty when the operator came back, although they had at least ${count} timelines before.`;
+  const message = `all safekeepers were empty when the operator started, although they had at least ${count} timelines before.`;
   return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
@@ -280,12 +280,13 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // Put pods before safekeepers. A pod's problem says what is wrong, whereas its safekeeper's problem only says that no pod responds.
+  // Prefer a pod's problem to a safekeeper's. The pod's says what is wrong, whereas the safekeeper's only says that no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
-  // A new pod that has not reported its id usually belongs to an unreachable safekeeper, so it is not named as well.
+  // A pod that has not reported its id is usually the new pod of an unreachable safekeeper. So name such pods only if they outnumber the
+  // unreachable safekeepers.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
   const cause = rootTrouble(unidentified) ?? first;
   const problem =
@@ -317,8 +318,8 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
 }
 
 /**
- * The verdict for a cluster whose safekeepers all respond, but whose timelines are not all redundant. The reason is
- * `ReplicaLost` if any timeline has that, and otherwise the first in alphabetical order.
+ * The conditions and the message of a cluster whose safekeepers all respond, but in which some timelines lack a replica. `Ready` gets the
+ * reason `ReplicaLost` if any timeline has that reason, and otherwise the alphabetically first of the timelines' reasons.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>

@@ -33,7 +33,7 @@ export type RecoveryResult =
     }
   /** The recovery did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
   | { readonly kind: 'Overtaken'; readonly message: string }
-  /** The recipient has a directory that it could not load. */
+  /** The recipient already has a directory of this timeline, but could not load the replica in it. */
   | { readonly kind: 'NotLoaded'; readonly message: string }
   | {
       readonly kind: 'Failed';
@@ -91,9 +91,9 @@ export async function conclude(
 }
 
 /**
- * Finds out why a donor's snapshot broke off. A safekeeper ends it without an error message in three cases: its WAL
- * ends exactly on a segment boundary, so that the next segment does not exist yet; there are too many segments; or it
- * cannot copy its uploaded partial segment for the recipient.
+ * Finds out why the donor stopped sending its copy in the middle of a pull. A donor does that without an error message in three cases: its
+ * WAL ends exactly on a segment boundary, so that the next segment does not exist yet; there are too many segments; or it cannot copy its
+ * uploaded partial segment for the recipient.
  */
 async function explainBrokenStream(
   order: Verifier,
@@ -154,7 +154,7 @@ async function verify(
   if (replica === undefined) {
     const message =
       silence === undefined
-        ? `safekeeper ${recipient} does not show the replica after the pull`
+        ? `safekeeper ${recipient} still does not report the timeline as present after the pull`
         : `safekeeper ${recipient} has received the copy, but is now unreachable: ${silence}`;
     return { kind: 'Failed', reason: 'RecoveryFailed', message, promised };
   }
@@ -164,9 +164,9 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Record that the replica should reach at least one byte past its current end, in its own last term. Later reads then see that it lacks
-    // WAL. The LSN that the copy should have reached would not always show that, because a replica whose WAL ends in an older term may
-    // extend beyond that LSN.
+    // Make sure that later reads treat this replica as incomplete: require it to reach at least one byte past its current end, in its own
+    // last term. Requiring only the LSN that the copy should have reached would not be enough, because a replica whose WAL ends in an older
+    // term may already extend beyond that LSN.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

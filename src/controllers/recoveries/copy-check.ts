@@ -50,7 +50,7 @@ export async function residentMembers(
   return (await Promise.all(ids.map(find))).flat();
 }
 
-/** Compares all committed WAL that a copy would hold. */
+/** Compares the witnesses' committed WAL with each other, in the segments that a pull would copy. */
 export async function compareWitnesses(
   { timeline }: Observer,
   witnesses: readonly ComparedMember[],
@@ -65,7 +65,7 @@ export async function compareWitnesses(
   return comparisons;
 }
 
-/** A segment in which the safekeeper's bytes are wrong, or may be. */
+/** The name of a segment in which this safekeeper's bytes are wrong, or may be wrong. Undefined if there is no such segment. */
 export function suspectSegment(comparisons: readonly Comparison[], id: SafekeeperId): string | undefined {
   return comparisons.find(({ suspects }) => suspects.includes(id))?.segment.name;
 }
@@ -77,7 +77,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `the other members' copies of segment ${segment} differ, and the copy on the donor, safekeeper ${donor}, may be damaged. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
+  const message = `segment ${segment} differs between the witnesses, and may be damaged on the donor, safekeeper ${donor}. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 
@@ -124,8 +124,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // The donor's WAL was not compared, because it is offloaded. The pull then copies it within remote storage, and a safekeeper does not
-  // report when that fails, so check that the recipient's segments exist.
+  // If the donor's WAL was not compared, it is offloaded. A pull of such a timeline copies the WAL within remote storage, and the
+  // safekeeper does not report when that copy fails. So check that the recipient's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

@@ -94,7 +94,7 @@ export class Migrations {
     return this.begun.size + this.waiting.size;
   }
 
-  /** The timeline's failed requests, if they were of this `kind`. */
+  /** The timeline's failed requests to the storage controller. Undefined if there are none, or if they were of another `kind`. */
   failure(key: ObjectKey, kind: Migration['kind']): FailedMigration | undefined {
     const failure = this.failures.get(key);
     return failure?.kind === kind ? failure : undefined;
@@ -120,8 +120,8 @@ export class Migrations {
   }
 
   /**
-   * Whether a request may start now. Otherwise the timeline is enqueued when its turn comes. Changes that have begun go
-   * first, because their commits need a majority of both the old and the new members.
+   * Whether the timeline's migration may be requested now. If not, the timeline is queued, and is reconciled when its turn comes.
+   * Migrations that have begun go first, because until they finish, commits need a majority of both the old and the new members.
    */
   mayStart(key: ObjectKey, hasBegun: boolean): boolean {
     if (this.running.has(key)) return false;
@@ -131,7 +131,7 @@ export class Migrations {
     return this.next().includes(key);
   }
 
-  /** Removes a timeline that cannot use its turn now from the queue. */
+  /** Removes the timeline from the queue, because its migration cannot start now. The next timeline gets its turn. */
   pass(key: ObjectKey): void {
     if (this.begun.delete(key) || this.waiting.delete(key)) this.announce();
   }
@@ -146,8 +146,8 @@ export class Migrations {
   }
 
   /**
-   * Sends one request in the background. It is cancelled when `areReachable` turns false: the storage controller then
-   * stops, and continues at the next request.
+   * Asks the storage controller for the migration, in the background. The request is cancelled if `areReachable` returns false. The storage
+   * controller then interrupts the migration, and continues it when it is asked again.
    */
   start(
     key: ObjectKey,
@@ -160,8 +160,8 @@ export class Migrations {
     this.waiting.delete(key);
     this.running.add(key);
     this.objections.delete(key);
-    // Forget which members the storage controller last confirmed. They may equal this request's target, although the timeline has had other
-    // members in between.
+    // Forget which members the storage controller last confirmed. That old confirmation may name the same members as this request, and the
+    // new migration would then look finished already.
     this.confirmed.delete(key);
     void this.run(key, timeline, migration, areReachable).finally(() => {
       this.running.delete(key);

@@ -18,7 +18,7 @@ export interface PullOrder extends Observer {
 
 export interface PullListener {
   readonly onBytes: (bytes: number) => void;
-  /** Called when the recipient has the copy, so that the next pull need not wait for what follows. */
+  /** Called as soon as the recipient has the copy, so that the next pull can start while this recovery finishes its remaining steps. */
   readonly onPulled: () => void;
 }
 
@@ -29,7 +29,7 @@ export interface PullListener {
 const PULL_END_MS = 3_000;
 const DISOWN_TRIES = 3;
 
-/** Pulls from the chosen donor only. It has its own deadline, because safekeepers have none. */
+/** Has the recipient pull the timeline from `donor`, and from no other peer. The operator sets a deadline, because safekeepers set none. */
 export async function pull(
   order: PullOrder,
   recipient: SafekeeperHandle,
@@ -146,7 +146,7 @@ async function watchPull(
       if (pull !== undefined) watcher.onBytes(pull.bytes);
       arrivedBytes = pull?.bytes;
     } catch {
-      // A failed request says nothing about the pull.
+      // Ignore the error. If a request for the progress fails, the pull itself may still be going well.
     }
   }
 }

@@ -8,7 +8,7 @@ import { askReplica, identify } from '../../recovery/access/safekeeper-access.ts
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { Inventory } from '../access/inventory/inventory.ts';
 
-/** Input of every read of a timeline. */
+/** What is needed to read a timeline's replicas: the cluster's safekeepers, and what the operator remembers about the timeline. */
 export interface Observer {
   readonly cluster: {
     readonly safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
@@ -59,7 +59,7 @@ async function identityProblem(
   }
 }
 
-/** Reads the `others`, and then `last`, and verifies the id of each. */
+/** Reads the replicas on the safekeepers in `others`, and then the replica on safekeeper `last`. Each safekeeper's id is verified. */
 export async function readLast(
   observer: Observer,
   last: SafekeeperId,

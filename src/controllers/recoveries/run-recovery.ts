@@ -55,11 +55,13 @@ export interface RecoveryProgress {
   bytesDone: number | undefined;
 }
 
-/** How long the answer that the SafekeeperTimeline and SafekeeperCluster still allow a recovery may be reused. */
+/**
+ * After the API server has shown that the SafekeeperTimeline and SafekeeperCluster allow a recovery, it is not asked again for this long.
+ */
 const CURRENT_MS = 1_000;
 /** If the recipient's last read is older than this when the pull can start, it is read again. */
 const RECIPIENT_AGE_MAX_MS = 20;
-/** The most copies in one attempt. A copy is repeated when the donor's term changes during it. */
+/** The most pulls in one attempt of a recovery. A pull is repeated if the donor's term changes during it. */
 const COPIES_MAX = 3;
 
 const OVERTAKEN = { kind: 'Overtaken', message: 'it timed out waiting for a free copy slot' } as const;
@@ -130,8 +132,8 @@ async function copy(
 }
 
 /**
- * Whether the snapshot broke because the donor's term changed, for example after a late election. Such a copy began too
- * early, and does not count as a failure.
+ * Whether the pull broke off because the donor's term changed, for example because the compute's election after the fence came late. Such a
+ * pull merely began too early, and does not count as a failure.
  */
 async function hasDonorTermChanged(
   order: RecoveryOrder,
@@ -233,8 +235,8 @@ interface FinalRead extends Pick<Recheck, 'reads' | 'process'> {
 }
 
 /**
- * Reads the `others`, then the recipient, then the start time of the recipient's process, and adds that to the reads in
- * `before`.
+ * The last read before a pull. Reads the replicas in `others`, then the recipient's replica, then the start time of the recipient's
+ * process. For all other safekeepers, the result keeps the responses from `before`.
  */
 async function takeFinalRead(
   order: RecoveryOrder,
@@ -249,8 +251,8 @@ async function takeFinalRead(
 }
 
 /**
- * Asks replaced safekeepers whether they still run. One request serves all timelines that are about to be copied,
- * because a request to a node that has vanished takes its whole timeout.
+ * Checks whether the safekeepers that were replaced are still running. All timelines that are about to be copied share one request to each
+ * safekeeper, because a request to a node that has vanished takes its whole timeout.
  */
 async function askFormer(
   { cluster, clock }: RecoveryOrder,
@@ -280,7 +282,7 @@ function confirm(
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
     return discarded(
-      `safekeeper ${intent.recipient} has changed its response about the timeline since the recovery was planned`,
+      `safekeeper ${intent.recipient} has reported a different state of its replica, or failed to respond, since the recovery was planned`,
     );
   }
   const confirmation = order.engine.confirm(intent, {

@@ -46,8 +46,8 @@ const UNREAD: Assessment = {
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));
-  // Assesses a timeline whose verdict is out of date. One that was redundant counts as unread, and one that was
-  // degraded stays degraded until it is read again.
+  // Assesses a timeline whose last reconcile may be out of date. If the timeline was redundant, it now counts as unread. If it was
+  // degraded, it stays degraded until it is read again.
   const voided = memoized((verdict: TimelineVerdict) => {
     const last = current(verdict);
     return last.state === 'Redundant' ? UNREAD : { ...last, holdsMaintenance: !verdict.isObsolete };

@@ -32,14 +32,14 @@ export class Backlog {
     this.waiting.addEarliest(key, this.clock.monotonicMs() + delayMs);
   }
 
-  /** Whether the timeline's delay is over, so that it only waits for a free slot. */
+  /** Whether the timeline's delay is over, so that it only waits for other recoveries to end. */
   isDue(key: string): boolean {
     return this.taken.has(key) || this.waiting.timeOf(key) <= this.clock.monotonicMs();
   }
 
   advance(passedMs: number): void {
-    // Timelines that were read in order to begin a recovery count toward `REFRESHES_PER_SECOND`. So while recoveries follow each other
-    // quickly, no timeline is read only to refresh its state.
+    // Subtract the timelines that were read in order to begin their recovery. So while recoveries follow each other quickly, no further
+    // timelines are read just to keep their state current.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -218,8 +218,8 @@ export class ClusterRuntime {
 
   /**
    * Whether a replica that the safekeeper does not find is sealed. Returns `Managed` if it is sealed and the operator would restart the pod
-   * to restore it, `Unmanaged` if it is sealed and a person has to act, and undefined if it is not sealed. If a pod has more seals than its
-   * report can name, every missing replica counts as sealed.
+   * to restore it, `Unmanaged` if it is sealed and a person has to act, and undefined if it is not sealed. `restore` can name only a
+   * limited number of sealed timelines to the operator. If a pod has more, every missing replica counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const { sealed, lifted } = this.podOf(id) ?? {};
@@ -272,8 +272,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * Applies a changed spec. Unchanged safekeepers keep their handles, and those found by pods stay until the next
-   * search.
+   * Applies a changed spec. The clients of unchanged safekeepers are kept. Safekeepers that were found through their pods stay until the
+   * pods are listed again.
    */
   update(spec: ClusterSpec): void {
     if (spec.source.kind === 'static') {

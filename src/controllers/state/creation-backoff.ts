@@ -2,14 +2,14 @@ import { describeError } from '../../base/failure.ts';
 import { KubeApiError } from '../../kube/api-error.ts';
 
 /**
- * Tracks whether the API server accepts new SafekeeperTimelines. After a failure, the operator tries to create only one
+ * Tracks whether the API server accepts new SafekeeperTimelines. After a creation has failed, the operator makes only one further attempt
  * after each scan.
  */
 export class CreationBackoff {
   private isOpen = true;
   private refusal: { readonly message: string; readonly isLasting: boolean } | undefined;
 
-  /** Why objects are refused, if that has happened in two scans in a row. */
+  /** Why the API server refuses to create SafekeeperTimelines, if it has refused them in two scans in a row. */
   get lastingRefusal(): string | undefined {
     return this.refusal?.isLasting === true ? this.refusal.message : undefined;
   }

@@ -12,18 +12,18 @@ import { unpackPositions } from '../../api/packed-positions.ts';
  * is *unconfirmed*: it stays in the ledger, but is not added to the `TimelineTable`.
  */
 export class LedgerGap {
-  /** The ledger's entries whose timelines are not confirmed to exist, by `tenant/timeline`. */
+  /** The entries of an outdated ledger whose timelines may have been deleted since, by `tenant/timeline`. */
   readonly unconfirmed = new Map<string, LedgerEntry>();
   /** How many timelines the previous operator process knew. */
   readonly timelineCount: number;
   /** Wall time in ms of the scan in which the previous operator process counted `timelineCount`. */
   private readonly countedAtMs: number;
-  /** The latest wall time, in ms, at which any baseline in the ledger was read. */
+  /** The wall time in ms at which the newest baseline in the ledger was taken from the replicas. */
   private lastReadAtMs = 0;
 
   /**
-   * The gap before this operator started. Undefined if the ledger was kept, or if the status has no count of timelines
-   * to compare it with.
+   * Returns a `LedgerGap` if the previous operator process did not keep the ledger up to date. Undefined if it did, or if the cluster's
+   * status has no count of timelines with which the ledger could be compared.
    */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
     const { records, protection, timelines, safekeepers = [] } = status;
@@ -41,16 +41,16 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger turns out to be newer than the status, so that there was no gap after all. The ledger may then
-   * have timelines that the status has not counted yet.
+   * Whether the ledger turns out to be newer than the cluster's status, so that it is not outdated after all. The ledger may then have
+   * timelines that the status has not counted yet.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
   /**
-   * Call it with every entry of the ledger. Returns whether it has kept the entry as unconfirmed. `isNamed` says that a
-   * status names the timeline too, which confirms it.
+   * Call it with every entry of an outdated ledger. Returns true if the entry is held back in `unconfirmed`, because its timeline may have
+   * been deleted. `isNamed` says that a status names the timeline too, in which case the entry is not held back.
    */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;

@@ -20,19 +20,22 @@ import type { TimelineTable } from './table.ts';
 export interface PageStore {
   readonly namespace: string;
   /**
-   * Whether this cluster's journal shared its ConfigMap with another cluster's journal, when that ConfigMap was last
-   * read or written.
+   * Whether the ConfigMap with this cluster's recent ledger changes (its *journal*) also held those of another cluster, when that ConfigMap
+   * was last read or written.
    */
   readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
   write(page: number, bytes: Buffer, signal: AbortSignal): Promise<void>;
 }
 
-/** The limit on entries in the journal. That many take about 600 KiB, of the 1 MiB that a ConfigMap may have. */
+/**
+ * The most entries in the journal, which is the ledger's ConfigMap for recent changes. That many entries take about 600 KiB, and a
+ * ConfigMap may have 1 MiB.
+ */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * Up to this many entries are left in the journal instead of being moved to their shards. They take under 10 KiB, which
- * is not worth a further ConfigMap.
+ * Up to this many entries stay in the ledger's ConfigMap for recent changes (the *journal*), and are not moved to its other ConfigMaps. So
+ * few entries take under 10 KiB, which is not worth a further ConfigMap.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
@@ -46,13 +49,16 @@ export class Ledger {
   private readonly table: TimelineTable;
   private readonly store: PageStore;
   private readonly onDamage: (page: number) => void;
-  /** The timelines in the journal: those whose entry in their shard is missing or outdated. */
+  /**
+   * The timelines that the ConfigMap for recent changes (the *journal*) must hold, because the ledger's other ConfigMaps do not have their
+   * current entries.
+   */
   private readonly journal = new Set<string>();
-  /** The digest of each page, as it was last read or written. */
+  /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * For each shard, how many unchanged entries of that shard were written again as part of the journal since the shard itself was last
-   * written. An entry counts once for each write.
+   * For each of the ledger's long-term ConfigMaps (*shards*): the number of needless writes that writing this ConfigMap would have saved.
+   * An entry is written needlessly each time the ConfigMap for recent changes is written while that entry is unchanged.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -71,8 +77,8 @@ export class Ledger {
   }
 
   /**
-   * Whether this journal shares its ConfigMap with the journals of other clusters. If so, Kubernetes stores this journal again whenever one
-   * of those clusters writes, even while this cluster is idle.
+   * Whether other clusters keep their recent ledger changes in the same ConfigMap as this cluster. If so, Kubernetes stores this cluster's
+   * data again whenever one of those clusters writes, even while this cluster is idle.
    */
   get isJournalShared(): boolean {
     return this.store.isJournalShared;
@@ -85,8 +91,8 @@ export class Ledger {
   }
 
   /**
-   * Checks one stored page, a different one at each call. If somebody has changed or deleted it, the next save writes
-   * it again.
+   * Checks one of the ledger's ConfigMaps, a different one at each call. If somebody has changed or deleted it, the next `save` stores its
+   * entries again.
    */
   async check(signal: AbortSignal): Promise<void> {
     const [page, digest] = [...this.digests][this.checkCount++ % this.digests.size] ?? [];
@@ -95,8 +101,8 @@ export class Ledger {
   }
 
   /**
-   * Stores the table's changes, and returns the number of shards that it has written. The journal is written last, so
-   * an interruption loses nothing that was stored.
+   * Stores the changes of the `TimelineTable` in the ledger. The ConfigMap for recent changes (the *journal*) is written last, so an
+   * interruption loses nothing that was stored. Returns how many other ConfigMaps it had to write to make room in the journal.
    */
   async save(signal: AbortSignal): Promise<number> {
     this.lastChanged = this.table.takeUnsaved();
@@ -109,18 +115,19 @@ export class Ledger {
         await this.writeJournal(signal);
         return foldCount;
       } catch (error) {
-        // If the journal is too large, try again with half as many entries. Only the API server knows what fits,
-        // because entries differ in size, and the journals of other clusters share the ConfigMap.
+        // If the API server refuses the ConfigMap as too large, move half of its entries to the ledger's other ConfigMaps, and try again.
+        // Only the API server knows what fits, because entries differ in size, and other clusters may share the ConfigMap.
         if (this.journal.size === 0 || !isTooLarge(error)) throw error;
       }
     }
   }
 
   /**
-   * Shrinks the journal by moving entries into their shards. Call it after each write of the journal. Every write of the journal also
-   * writes its unchanged entries again, which is wasted. A shard is written once the waste for its entries has reached the shard's own
-   * size, so writing shards at most doubles the total that is written. Nothing is lost if this fails. Returns the number of shards that it
-   * has written.
+   * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to its long-term ConfigMaps (the *shards*). Call it after
+   * each `save`. Returns how many shards it has written. Nothing is lost if it fails.
+   *
+   * The journal is always written whole, so its unchanged entries are written again and again. A shard is written once these repeated
+   * writes of its entries add up to the size of the shard. That way, writing shards at most doubles the total that is written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
@@ -140,8 +147,8 @@ export class Ledger {
   }
 
   /**
-   * Moves entries from the journal to their shards, beginning with the shard that has the most, until the journal has
-   * at most `room` entries.
+   * Moves entries out of the ConfigMap for recent changes (the *journal*) until at most `room` are left. Each entry belongs in one of the
+   * ledger's other ConfigMaps. The ConfigMap that can take the most entries is written first.
    */
   private async makeRoom(room: number, signal: AbortSignal): Promise<number> {
     if (this.journal.size <= room) return 0;
@@ -156,7 +163,7 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // Reset the count before the write, so that the shard is not tried again at once if the API server refuses it.
+    // Reset the count that makes this ConfigMap due before the write, so that a write that fails is not repeated at once.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);
@@ -178,7 +185,10 @@ export class Ledger {
     this.digests.set(page, digestOf(bytes));
   }
 
-  /** Reads all pages, one at a time. Every timeline whose stored entry is missing or wrong is put into the journal. */
+  /**
+   * Reads the ledger's ConfigMaps one at a time, and compares them with the `TimelineTable`. If a timeline's stored entry is missing or
+   * wrong, the next `save` writes it.
+   */
   private async compare(onEntry: (key: string, entry: LedgerEntry) => void, signal: AbortSignal): Promise<void> {
     const digests = new Map<number, string>();
     const damaged = new Set<number>();
@@ -216,16 +226,16 @@ function isSameEntry(one: LedgerEntry, other: LedgerEntry): boolean {
 }
 
 /**
- * Whether the API server refused a page for its size. A ConfigMap of more than 1 MiB is invalid (422), and a request of
- * more than 3 MiB is not even read (413).
+ * Whether the API server refused a ConfigMap for its size. A ConfigMap of more than 1 MiB is invalid (422), and a request of more than 3
+ * MiB is not even read (413).
  */
 function isTooLarge(error: unknown): boolean {
   return error instanceof KubeApiError && (error.code === 413 || error.code === 422);
 }
 
 /**
- * The shard that has the timeline. This function is part of the stored format: if it changed, entries in their old
- * shards would never be replaced.
+ * The number of the ledger's long-term ConfigMap (*shard*) in which the timeline's entry belongs. This function is part of the stored
+ * format: if it changed, outdated entries would stay in their old ConfigMaps forever.
  */
 function shardOf(key: string): number {
   return 1 + (crc32(key) % SHARD_COUNT);

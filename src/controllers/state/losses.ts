@@ -19,8 +19,8 @@ export interface Loss {
   /** Monotonic time in ms since when `process` has reported the loss. */
   readonly reportedSinceMs: number;
   /**
-   * Set if the safekeeper's process has refused a copy, because the timeline has a directory that it could not load.
-   * The value is the monotonic time of the next attempt.
+   * Set if the safekeeper has refused a pull, because it already has a directory of the timeline that it could not load. The value is the
+   * monotonic time of the next attempt.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
@@ -44,7 +44,7 @@ export const UNLOADABLE_RETRY_MS = 60 * 60_000;
  */
 const SEAL_RETRY_MS = 45_000;
 
-/** When a pull may be tried again after a directory has blocked one; undefined once that time has come. */
+/** When to try again after a pull has failed because the timeline's directory already exists. Undefined once that time has come. */
 export function nextPullAtMs({ unloadableUntilMs }: Loss, isSealed: boolean, nowMs: number): number | undefined {
   if (unloadableUntilMs === undefined || unloadableUntilMs <= nowMs) return undefined;
   return isSealed ? Math.min(unloadableUntilMs, nowMs + SEAL_RETRY_MS) : unloadableUntilMs;
@@ -55,8 +55,8 @@ const CLOCK_STEP_MS = 5_000;
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /**
- * Updates a loss after the safekeeper's `process` has reported it. If that is a new process, only the time at which the
- * loss began is kept.
+ * Updates the entry of a lost replica after its safekeeper has reported the loss again. `process` identifies the safekeeper's process. If
+ * the safekeeper has restarted, or may have, the entry keeps only the time at which the loss began.
  */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
@@ -78,7 +78,10 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
   return Math.abs(wallMs - Date.parse(loss.since)) > CLOCK_STEP_MS ? { ...loss, since: formatTimestamp(wallMs) } : loss;
 }
 
-/** The loss as the status stores it. An entry without `lostSince` stands for a directory that could not be loaded. */
+/**
+ * Converts a lost replica to the form in which the status stores it. `lostSince` is left out if the safekeeper has a directory of the
+ * timeline that it could not load.
+ */
 export function lossEntry(
   id: SafekeeperId,
   { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }: Loss,

@@ -32,7 +32,7 @@ export interface Facts {
 interface ShowingObject {
   readonly uid: string | undefined;
   readonly name: string;
-  /** Whether the object's status has the timeline's {@link Facts}. */
+  /** Whether the object's status stores what the operator remembers about the timeline (its {@link Facts}). */
   readonly isStored: boolean;
 }
 
@@ -96,8 +96,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Monotonic time in ms at which `branches.cutLsn`, the LSN after which WAL was given up, was set. Negative infinity if an earlier
-   * operator process set it.
+   * Monotonic time in ms at which the operator noted that the timeline's WAL after `branches.cutLsn` was given up. Negative infinity if an
+   * earlier operator process noted that.
    */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
@@ -231,8 +231,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // If the quorum is lost, also stop treating replicas as hollow. If a majority is intact, they stay marked as hollow, so that they are
-    // repaired.
+    // If the quorum is lost, also forget which replicas were hollow. With an intact quorum they stay marked, so that they are repaired.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

@@ -32,12 +32,15 @@ export class RepairOutlooks {
     return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));
   }
 
-  /** Set if the safekeeper cannot be restarted, because another timeline needs it and cannot be healed first. */
+  /**
+   * Returns a value if the repair of this safekeeper is deadlocked: its pod may not be restarted because some other timeline depends on the
+   * safekeeper, and that other timeline cannot be healed first.
+   */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;
   }
 
-  /** Stores the new outlooks, and returns the safekeepers whose outlook has changed. */
+  /** Stores what will happen to each safekeeper's bad replicas, and returns the safekeepers for which that has changed. */
   update(outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined): number[] {
     const hasWayOutChanged = refusalOfAll?.reason !== this.refusalOfAll?.reason;
     const changed = [...outlooks].filter(

@@ -33,7 +33,7 @@ export interface ScheduleOptions {
   readonly random: () => number;
 }
 
-/** The schedule's handle for one running reconcile. Dispose it when the reconcile has ended. */
+/** Tells one running reconcile what it should check. Dispose it when the reconcile has ended, so that the next check can begin. */
 export interface Check extends Disposable {
   /**
    * Set if this reconcile should also check the timeline's WAL files. The value counts the passes over all timelines, and each pass reads
@@ -58,18 +58,20 @@ const INTERVAL_MS_MIN = 60_000;
  * default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
-/** How often {@link screen} runs in a round: every five minutes in a round of an hour. */
-const SCREENS_PER_ROUND = 12;
 /**
- * A round of file checks lasts this many rounds of status reads, because checking files is more work for a safekeeper.
+ * How often the safekeepers' summaries of their replicas are read ({@link screen}) in the time that it takes to read every timeline once.
+ * If that time is an hour, they are read every five minutes.
  */
+const SCREENS_PER_ROUND = 12;
+/** A timeline's WAL files are checked this many times less often than its status is read, because that is more work for a safekeeper. */
 export const FILE_INTERVALS = 6;
 /** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The count of file-check rounds starts at a random number below this limit. A round's number selects the segments that it reads, so the
- * limit must exceed the number of rounds that it takes to read all segments of the longest timeline.
+ * The passes that check all timelines' WAL files are numbered, and a pass's number selects the segments that it reads. The first number is
+ * random, and below this limit. So that every segment can be selected, the limit must exceed the number of passes that it takes to read all
+ * segments of the longest timeline.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -91,16 +93,17 @@ export class CheckSchedule {
   private runningCount = 0;
   private awaited = { keys: new Set<string>(), untilMs: 0 };
   private readingFiles: string | undefined;
-  /** Time in ms that checks of files may still use. Negative after a check that took long. */
+  /** The remaining time budget in ms for checks of WAL files. It is negative after a check that took longer than the budget allowed. */
   private fileBudgetMs = 0;
-  /** Time in ms since {@link screen} last ran; undefined while it runs. */
+  /** Time in ms since the safekeepers' summaries of their replicas were last read; undefined while they are being read. */
   private unscreenedMs: number | undefined = 0;
 
   constructor(options: ScheduleOptions) {
     this.options = options;
     this.backlog = new Backlog(options.clock, options.freeSlots);
     this.statuses = new Round(options.table, 0);
-    // Start at a random round. Otherwise an operator that restarts often would always check the same files.
+    // Give the first pass over the WAL files a random number, because that number selects the files. Otherwise an operator that restarts
+    // often would always check the same files.
     this.files = new Round(options.table, options.random() * FIRST_ROUND_MAX);
   }
 
@@ -120,7 +123,7 @@ export class CheckSchedule {
     return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;
   }
 
-  /** Sets {@link isSettling} until each of these timelines has been reconciled, unless there are very many of them. */
+  /** Delays the cluster's status update ({@link isSettling}) until these timelines are reconciled, unless there are very many of them. */
   expect(records: readonly TimelineRecord[]): void {
     const keys = records.length > SETTLING_COUNT_MAX ? [] : records.map(({ name }) => name.key);
     this.awaited = { keys: new Set(keys), untilMs: this.options.clock.monotonicMs() + SETTLING_MS_MAX };
@@ -174,7 +177,10 @@ export class CheckSchedule {
     };
   }
 
-  /** Runs {@link screen} when it is due. Small clusters skip it, because their rounds are short enough. */
+  /**
+   * From time to time, reads the safekeepers' summaries of their replicas, and has the timelines that look wrong checked first. Small
+   * clusters skip that, because each of their timelines is read often enough anyway.
+   */
   private async screenIfDue(passedMs: number, signal: AbortSignal): Promise<void> {
     const { intervalMs } = this;
     const screenMs = Math.max(INTERVAL_MS_MIN, intervalMs / SCREENS_PER_ROUND);
@@ -202,9 +208,9 @@ export class CheckSchedule {
   }
 }
 
-/** Cycles through all timelines of the table, with prioritized ones first. */
+/** Hands out all timelines of a cluster one after another, again and again. Timelines passed to `prioritize` come first. */
 class Round {
-  /** Counts the rounds. The fractional part of its first value says where in the table the first round begins. */
+  /** Counts the passes over all timelines. It may start with a fraction: with 0.5, the first pass skips half of the timelines. */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();
@@ -300,8 +306,8 @@ export async function screen(
 }
 
 /**
- * Whether to compare this replica with its safekeeper's summary. That is done only for an intact replica of a healthy timeline, because
- * other timelines are read soon anyway.
+ * Whether to compare this replica with the summary that its safekeeper gives of all its replicas. That is done only for an intact replica
+ * of a healthy timeline, because other timelines are read soon anyway.
  */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);

@@ -28,8 +28,8 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * Some healthy timelines need not be stored, because a restarted operator can work out their members by itself. At most this many of those
- * are stored anyway.
+ * A healthy timeline need not be stored in the cluster's status if a restarted operator can work out its members by itself. Up to this many
+ * such timelines are stored anyway.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 
@@ -83,7 +83,7 @@ export class StoredRecords {
     return this.unclaimed.size > 0 && this.unclaimed.has(fingerprint(key));
   }
 
-  /** Returns what was stored of a timeline, and forgets it here. */
+  /** Returns what the cluster's status had stored about the timeline, and removes that entry from this object. */
   claim(key: string): Partial<Facts> {
     const print = this.unclaimed.size === 0 ? '' : fingerprint(key);
     const [grouped, positions] = [this.unclaimed.get(print), this.positions.get(key)];
@@ -92,7 +92,7 @@ export class StoredRecords {
     return { ...grouped, ...(positions === undefined ? {} : { positions }) };
   }
 
-  /** Drops the entries that no timeline has claimed. Call it when every safekeeper has sent its list. */
+  /** Drops the stored entries whose hash has matched no timeline's name. Call it when every safekeeper has sent its list. */
   dropUnclaimed(): void {
     this.unclaimed.clear();
     this.holders = [];
@@ -157,7 +157,7 @@ export class StoredRecords {
 /** Groups timelines with equal facts into one entry, within the size limits of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
-  /** Caches the key of each entry, because after a large loss thousands of timelines have the same entry. */
+  /** Caches the JSON text by which timelines are grouped, because after a large loss thousands of timelines have the same facts. */
   private readonly keysOf = memoized((_memberFacts: MemberFacts) => new Map<string, string>());
   private count = 0;
 

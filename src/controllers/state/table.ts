@@ -28,7 +28,7 @@ import { factsOf } from './stored-facts.ts';
 export interface Invalidated {
   /** Timelines for which a safekeeper's list contradicts the last reconcile, so that a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
-  /** Timelines for which an earlier scan found such a contradiction, and that have not been read since. */
+  /** Timelines whose last reconcile was already contradicted by an earlier scan, and that have not been read since. */
   readonly stillContradicted: readonly TimelineRecord[];
   /** Timelines on a safekeeper that has restarted, and whose files may therefore have changed. */
   readonly restarted: readonly TimelineRecord[];
@@ -99,7 +99,7 @@ export class TimelineTable {
     return this.withLosses.size;
   }
 
-  /** False if all losses are known to be on one safekeeper. */
+  /** Whether more than one safekeeper may have lost replicas. False if all lost replicas are known to be on one safekeeper. */
   get mayLossesBeSpread(): boolean {
     return this.losers.size > 1;
   }
@@ -210,9 +210,9 @@ export class TimelineTable {
   }
 
   /**
-   * Adds the ledger's unconfirmed timelines (see ledger-gap.ts) to the table, so that the loss of any of them is reported. They are not
-   * added if `isSurplus` returns true. It does so if the previous operator's count of timelines shows that some of them must have been
-   * deleted.
+   * Adds the timelines that only an outdated ledger knows (see ledger-gap.ts) to the table, so that their loss is reported. None is added
+   * if `isSurplus` returns true. That means that there are more of them than the previous operator's count of timelines allows, so some
+   * must have been deleted.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -223,8 +223,8 @@ export class TimelineTable {
   }
 
   /**
-   * Drops the ledger entries that are still unconfirmed, because their timelines were deleted while the ledger was not
-   * kept. Call it when every safekeeper has sent its list.
+   * Drops the entries of an outdated ledger whose timelines were found nowhere else. Those timelines count as deleted during the time in
+   * which no operator updated the ledger. Call it when every safekeeper has sent its list.
    */
   private closeGap(): void {
     if (this.gap === undefined) return;
@@ -233,20 +233,20 @@ export class TimelineTable {
     this.gap = undefined;
   }
 
-  /** The timelines that `closeGap` has dropped from the ledger. Each is returned once. */
+  /** The timelines that were dropped from an outdated ledger because they count as deleted. Each is returned only once. */
   takeForgotten(): readonly string[] {
     const { forgotten } = this;
     this.forgotten = [];
     return forgotten;
   }
 
-  /** What the ledger has to store of a timeline. */
+  /** The timeline's entry for the ledger. Undefined if the ledger should have no entry for it. */
   entryOf(key: string): LedgerEntry | undefined {
     const record = this.records.get(key);
     return record?.wasSeen === true ? record : this.gap?.unconfirmed.get(key);
   }
 
-  /** The timelines for which {@link entryOf} returns an entry. */
+  /** The timelines that should have an entry in the ledger, as `tenant/timeline`. */
   *entryKeys(): Generator<string> {
     for (const [key, { wasSeen }] of this.records) if (wasSeen) yield key;
     yield* this.gap?.unconfirmed.keys() ?? [];
@@ -281,8 +281,8 @@ export class TimelineTable {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline while some of its branches may have lost their WAL. If a compute creates the timeline again and writes past
-    // the branch points, only the timeline's stored facts still show that loss.
+    // Do not forget a timeline while some of its branches may have lost their WAL. A compute could create the timeline again and write past
+    // the branch points. After that, only what the operator has stored about the timeline would show that the branches lost WAL.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
@@ -310,14 +310,14 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // If the ledger has no more timelines than the previous operator process counted, all of them exist. Check that before this scan adds
-    // its timelines to the table, because timelines that were created since would distort the count.
+    // An outdated ledger may list deleted timelines. But if it lists no more than the previous operator process counted, all of them exist.
+    // Compare the numbers before this scan adds its timelines to the table, because newly created timelines would distort the comparison.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     const isSame = ({ id, state, timelines }: SafekeeperView) =>
       before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-    // Skip timelines that were already compared with the previous scan's lists, unless a list has changed since.
+    // If no safekeeper's list has changed since the previous scan, skip the timelines that this previous scan has already checked.
     const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
     const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
     // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
@@ -416,7 +416,7 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // The safekeeper is not verified if its replica is about to be replaced, even if that replica is intact. A rescue replaces an intact
+      // A replica that is about to be replaced does not count as intact here, even if nothing is wrong with it. A rescue replaces such a
       // replica if remote storage has more WAL.
       if (verdict.repair === id) return false;
     }
@@ -456,7 +456,7 @@ function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): F
   const base = other.replaced.length > stored.replaced.length ? other : stored;
   return {
     memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
-    // If the cluster's status knows of hollow replicas, keep its positions, because they show what those replicas lack.
+    // If the cluster's status names hollow replicas, use the WAL positions from that status. They show which WAL those replicas lack.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

@@ -8,10 +8,11 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines that the roster (the pod annotation that instructs `restore`) names. The ledger has all timelines, so in a large cluster
- * the roster names only the urgent ones: first those that a person has decided on, then those that lack a replica, then deleted ones. A
- * position in `kept` is reused for up to an hour if the timeline's WAL has only grown since. Otherwise every commit would cause a write to
- * the cluster's status and to all pods.
+ * The timelines to list in the roster, the pod annotation that instructs `restore`. The ledger has all timelines, so in a large cluster the
+ * roster lists only the urgent ones: first those for which a person has accepted a loss, then those that lack a replica, then deleted ones.
+ *
+ * `kept` is the previous result. Its WAL positions are reused for up to an hour if the timeline's WAL has only grown since. Otherwise every
+ * commit would cause a write to the cluster's status and to all pods.
  */
 export function toldTimelines(
   table: TimelineTable,
@@ -48,7 +49,7 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
   const isKept =
     earlier !== undefined &&
     [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
-    // Without a baseline, as in a timeline whose members are unknown, compare only the replicas.
+    // A timeline may have no baseline, for example if its members are unknown. Then compare only the replicas' positions.
     (earlier.baseline === undefined || baseline === undefined
       ? earlier.baseline === baseline && earlier.replicas.size === commits.size
       : hasOnlyGrownLately(earlier.baseline, baseline));

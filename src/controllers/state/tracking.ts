@@ -22,7 +22,7 @@ export interface FailedRecovery extends FailedAttempts {
   readonly entry: RecoveryEntry;
 }
 
-/** What a rescue has found out about the configuration for its new replicas. */
+/** What a rescue has found out about the membership configuration that its new replicas must get. */
 export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'movedTo'> {
   /** See `MemberSources.placement`. */
   readonly placement?: Placement | undefined;
@@ -82,10 +82,7 @@ export class Tracking {
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
-  /**
-   * After a restart of the operator, the tracking continues with the fence and the failed attempts that the status has
-   * stored.
-   */
+  /** Takes the last fence and the failed recovery attempts from the timeline's status, so that they survive a restart of the operator. */
   constructor({ damaged }: Pick<MemberFacts, 'damaged'>, status: SafekeeperTimelineStatus, clock: Clock) {
     this.disks = new KnownDisks(clock, damaged);
     this.failed = failedBefore(status, clock);
@@ -155,7 +152,7 @@ export class Tracking {
     this.ended = [];
   }
 
-  /** Stores a refused status; pass undefined once the API server has accepted one. */
+  /** Keeps a status that the API server has refused to store. Pass undefined once the API server has accepted a status again. */
   noteRefusal(refused: Tracking['refused']): void {
     this.refused = refused;
   }
@@ -188,8 +185,8 @@ export class Tracking {
 }
 
 /**
- * The most timelines that have a `Tracking`, each of which takes a few KiB. Further timelines with a problem are
- * counted and reported, and worked on when a tracking is free.
+ * The most timelines that the operator works on at once. Each needs a `Tracking` object, which takes a few KiB. Further timelines with a
+ * problem are counted and reported, but have to wait until the work on another timeline ends.
  */
 const COUNT_MAX = 25_000;
 /**
@@ -212,21 +209,21 @@ export class Trackings {
   }
 
   /**
-   * Whether more than half of the `COUNT_MAX` trackings are in use. The other half is then kept for timelines that need attention, and no
-   * longer used just to keep a status up to date.
+   * Whether the operator works on more than half as many timelines as it can (`COUNT_MAX`). The remaining capacity is then reserved for
+   * timelines that need attention, and is not used just to keep a status up to date.
    */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;
   }
 
-  /** Whether so many timelines have a problem that the cluster reports their routine recoveries as one loss. */
+  /** Whether so many timelines have a problem that their routine recoveries are reported together (a *mass loss*), not one by one. */
   get isMassLoss(): boolean {
     return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
   }
 
   /**
-   * Detects a mass loss from the safekeepers' lists, before any timeline is read. The mass loss lasts until its
-   * recoveries have ended.
+   * Detects from a scan that very many timelines have a problem (a *mass loss*), even before those timelines are read. The mass loss then
+   * lasts until no recovery is running or queued.
    */
   followScan(suspected: readonly TimelineRecord[], areRecoveriesBusy: boolean): void {
     const count = this.all.size + suspected.filter((record) => !this.all.has(record)).length;

@@ -91,8 +91,8 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * How long a pod's restart must have been blocked before the status advises a repair by hand inside the running pod. The delay gives
- * another pod time to restart and show its replicas, which may unblock this restart.
+ * How long a pod's restart must have been blocked before the status advises a repair by hand inside the running pod. In that time
+ * another safekeeper's pod may be restarted. Once that safekeeper reports its replicas, the blocked restart may be allowed after all.
  */
 const PATIENCE_MS = 3 * 60_000;
 
@@ -101,7 +101,10 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
   return Math.abs(clock.wallTimeMs() - Date.parse(lastTransitionTime)) >= PATIENCE_MS;
 }
 
-/** The members in `spec.replace`, if the timeline has generations and no majority without them. */
+/**
+ * The timeline's members that `spec.replace` names, if the other members are no majority. Undefined otherwise, and for a timeline without
+ * membership generations.
+ */
 export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;
   const gone = members.filter((id) => cluster.spec.replace.has(id));

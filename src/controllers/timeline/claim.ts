@@ -17,13 +17,14 @@ export class Claim implements Disposable {
     this.observed = observed;
   }
 
-  /** Whether the timeline waits for other recoveries. `Admission` enqueues it when its turn comes. */
+  /** Whether the timeline has to wait for other recoveries. It is reconciled again when its turn comes. */
   get isQueued(): boolean {
     return this.hasQueued;
   }
 
   /**
-   * Takes a slot for this donor and recipient, unless it has one already. Returns false if the timeline had to queue.
+   * Takes a permit (`Slot`) for one recovery from the planned donor to `recipient`. A permit that the timeline already holds for these two
+   * safekeepers is kept. Returns false if the timeline got no permit, and has to wait.
    */
   enter(planned: Planned, recipient: SafekeeperId): boolean {
     if (this.slot?.recipient === recipient && this.slot.donor === planned.donor) return true;
@@ -35,8 +36,8 @@ export class Claim implements Disposable {
   }
 
   /**
-   * Hands the slot over to the recovery, together with reserved space on the recipient's disk. Undefined if the
-   * timeline has to wait for either.
+   * Returns what a recovery needs to start: its permit under the concurrency limits, and reserved space on the recipient's disk. The caller
+   * has to dispose the result. Undefined if the timeline has to wait for the permit or for the space.
    */
   async handOver(planned: Planned, intent: RecoveryIntent, signal: AbortSignal): Promise<Slot | undefined> {
     if (!this.enter(planned, intent.recipient)) return undefined;
@@ -77,7 +78,10 @@ async function reserveSpace(
     });
 }
 
-/** Joins a slot and reserved space. The space is freed first, because the next recovery that gets the slot needs it. */
+/**
+ * Combines a recovery's permit (`Slot`) with its reserved disk space, so that both are freed together. The space is freed first, because
+ * the next recovery that gets the permit needs the space.
+ */
 function withSpace(slot: Slot, space: Disposable): Slot {
   return {
     recipient: slot.recipient,

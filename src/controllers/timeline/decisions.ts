@@ -38,9 +38,9 @@ export function decisionInForce(context: ReconcileContext): string | undefined {
 }
 
 /**
- * Marks the decisions of an object without a status as handled, so that they are ignored. Git and backup tools restore
- * the annotations, but not the status that says they were handled. The operator has not proposed anything on such an
- * object yet, so its annotations must be from an earlier incident.
+ * If the object has no status yet, marks its annotations `approve`, `force-donor` and `rescue` as handled, so that they are ignored. Git
+ * and backup tools restore these annotations, but not the status that says they were handled. The operator has not asked for a decision on
+ * such an object yet, so the annotations must be from an earlier incident.
  */
 export function withOldDecisions(
   object: SafekeeperTimeline,
@@ -55,7 +55,7 @@ export function withOldDecisions(
   };
 }
 
-/** What the status remembers about the annotations after a reconcile that saw `replicas` and decided `plan`. */
+/** The `lastHandled…` fields of the status after a reconcile. They hold the annotation values that must not take effect again. */
 export function handledDecisions(
   object: SafekeeperTimeline,
   before: SafekeeperTimelineStatus,
@@ -63,8 +63,8 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still asks for a decision, any annotation that is present has not matched the proposal. Such an annotation counts as
-  // refused, and so as handled.
+  // If the plan still waits for a person's decision, then an annotation that is present did not name the proposed recovery. Such an
+  // annotation counts as refused, and so as handled.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
   // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. That is the only sign of success if the
@@ -95,14 +95,14 @@ function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica
   return wasLost === true && replicas.some(({ id, status }) => Number(id) === recipient && status !== undefined);
 }
 
-/** A sentence that says why the object's annotation does not start `proposal`; empty if there is no annotation. */
+/** A sentence that says why a person's annotation does not start the recovery that the operator proposes. Empty without an annotation. */
 export function explainRefusal(object: SafekeeperTimeline | undefined, proposal: Proposal): string {
   const name = proposal.forced ? annotations.forceDonor : annotations.approve;
   const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
     ? ` The annotation was handled already. Remove it and set it again to repeat the decision.`
-    : ` The annotation ${name}: "${value}" belongs to another proposal.`;
+    : ` The annotation ${name}: "${value}" is not the id of the recovery that the operator proposes now.`;
 }
 
 /** Whether a person has set the annotation `reconcile-at`, to have everything read and tried again now. */

@@ -15,7 +15,10 @@ import type { ReconcileContext } from './steps.ts';
  */
 export const OFFLOADED_INTERVAL_MS = 7 * 24 * 60 * 60_000;
 
-/** Samples the replicas' WAL files if `fileRound` is set, and checks known damage again from time to time. */
+/**
+ * Checks some of the replicas' WAL files if a periodic check is due (`fileRound` is set). From time to time, it also checks whether
+ * replicas that are marked as damaged are still damaged.
+ */
 export async function checkDisks(
   context: ReconcileContext,
   observation: Observation,

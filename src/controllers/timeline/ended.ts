@@ -16,8 +16,8 @@ import type { ReconcileContext } from './steps.ts';
 const READS_AGE_MAX_MS = 2_000;
 
 /**
- * The reads that a successful recovery has made, if they cover all of `ids`. Reusing them saves reading each healed
- * timeline twice.
+ * The replicas' statuses as a successful recovery last read them, if it read all safekeepers in `ids`. The next reconcile reuses them, so
+ * that a healed timeline is not read twice.
  */
 export function lastReads(
   ended: RecoveryTask | undefined,
@@ -71,8 +71,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // Back off after a discarded plan too, as after a failure: the cause may repeat, and each new fence raises the
-      // terms.
+      // Back off also if the recovery was discarded because its plan was no longer valid. The cause may repeat, and each attempt may raise
+      // the members' term again.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({

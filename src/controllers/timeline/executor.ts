@@ -266,9 +266,9 @@ export class Executor {
 }
 
 /**
- * Whether a recovery may start before the status shows it. In a mass loss, writing the status costs more than most copies. Writing the
- * status first is necessary only if a restarted operator would otherwise not know of something: a fence that has interrupted a compute, a
- * backoff, or a person's decision that was used.
+ * Whether a recovery may start before the status shows it. That is allowed when very many timelines have lost a replica, because writing
+ * their statuses then costs more than most copies. The status is still written first if a restarted operator would need it: to know of a
+ * fence that has interrupted a compute, of a backoff, or that a person's decision was used.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,
@@ -287,7 +287,7 @@ function cancelIfObsolete(task: RecoveryTask, { plan, members }: Planned): void 
     task.cancel(new Failure('TimelineDeleted', 'the timeline was deleted'));
 }
 
-/** The recovery engine, with the operator's access to the timeline's members. */
+/** Creates the `RecoveryEngine`, which has the steps of a recovery, and gives it the operator's connections to the safekeepers. */
 function engineOf(context: ReconcileContext): RecoveryEngine {
   const { cluster, timeline, tracking, record, clock } = context;
   const handle = (id: SafekeeperId) => cluster.safekeepers.get(id);

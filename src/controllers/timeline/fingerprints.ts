@@ -23,8 +23,8 @@ import type { ReconcileContext } from './steps.ts';
 // docs/internals/histories.md).
 
 /**
- * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. If a safekeeper fails to hash WAL that is on its own
- * disk, it is treated as if it had not responded at all.
+ * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. A safekeeper that fails to hash WAL on its own disk is
+ * treated as if it had not responded at all.
  */
 export async function withFingerprints(
   context: ReconcileContext,
@@ -75,8 +75,8 @@ async function readFingerprints(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const client = cluster.safekeepers.get(id)?.client;
-  // Skip a range of WAL that the safekeeper no longer has on its disk, if remote storage may still have segments of a history that was
-  // replaced. The safekeeper would read the range from remote storage, and hash the wrong history.
+  // Remote storage may still have segments of an earlier history of this timeline. If so, skip any range of WAL that the safekeeper no
+  // longer has on its disk. The safekeeper would read that range from remote storage, and hash the wrong history.
   const readable = windows.filter(
     (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
   );
@@ -102,8 +102,8 @@ async function readFingerprints(
 }
 
 /**
- * The replica's fingerprints that differ from others only because its WAL is damaged. They say nothing about its
- * history. The periodic comparison in scrub.ts reports the damage.
+ * The fingerprints of this replica that differ from the expected ones only because the replica's WAL is damaged. Such a difference does not
+ * mean that the replica has another history. The damage itself is reported by the periodic comparison in scrub.ts.
  */
 async function findDamaged(
   context: ReconcileContext,

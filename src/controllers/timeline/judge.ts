@@ -108,8 +108,8 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 }
 
 /**
- * Replaces a healthy outcome if one of the timeline's branch points is missing or in doubt. The timeline is not safe
- * then, even with intact replicas.
+ * Returns a different outcome for a healthy timeline if the WAL at one of its branch points is missing, or may be missing. The timeline is
+ * not safe then, even with intact replicas.
  */
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
@@ -130,8 +130,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * The current members of a timeline that existed before this operator process started. Each of them may have had a
- * replica, so all are stored as `holders`, the safekeepers that have had the timeline.
+ * For a timeline that existed before this operator process started: the members that may have had a replica before that start. These are
+ * all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -140,8 +140,8 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that have the timeline or may have it, whether or not `spec.members` names them. If `spec.members` omits one of these
- * safekeepers, the operator doubts `spec.members` until that safekeeper reports that it does not have the timeline.
+ * The safekeepers that have the timeline or may have it, for comparison with `spec.members`. If `spec.members` omits one of them, the list
+ * may be wrong. The operator then doubts the list until the omitted safekeeper reports that it does not have the timeline.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -165,11 +165,11 @@ function verdictOf(
   const witnesses = witnessesOf(replicas);
   const possible = new Set([...record.memberFacts.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
-  // If a compute is still connected to a majority, do not count the timeline as deleted. One safekeeper has then deleted its replica by
-  // mistake.
+  // Do not count the timeline as deleted while a compute is still connected to a majority of its members. If a safekeeper reports a
+  // deletion in that situation, only that safekeeper's replica was deleted, by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // A deletion is in doubt if nobody has reported it, and the storage controller still lists the timeline for other
-  // members.
+  // Do not count the timeline as deleted either if no deletion is on record for any safekeeper, and the storage controller still lists the
+  // timeline for some safekeeper.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -211,8 +211,8 @@ function verdictOf(
 
 /**
  * Whether the timeline's pause and `recovery.mode` let the operator restart a pod for this timeline. In a repair, `restore` raises a fence
- * without asking for approval, so a repair is allowed only if the operator could raise a fence itself. A restart for a rescue is allowed
- * whenever the rescue is. The storm brake and leadership are checked later, at the restart.
+ * without asking for approval. So a restart for a repair is allowed only if the operator itself could raise a fence. A restart for a rescue
+ * is allowed whenever the rescue is allowed. The storm brake and leadership are checked later, at the restart.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';

@@ -30,8 +30,8 @@ export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: Cluste
 }
 
 /**
- * Whether the storage controller may be asked for this migration now. If not, the timeline either waits in the queue of
- * migrations, or lets other timelines go first.
+ * Whether the storage controller may be asked for this migration now. If other migrations come first, the timeline waits in their queue. If
+ * something else prevents the migration, the timeline leaves the queue, so that it holds up no other timeline.
  */
 export async function takeMigrationTurn(
   observed: Observed,
@@ -187,7 +187,7 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
   const { kind, leaving, target, empty, absent } = migration;
   const what =
     kind === 'Abort'
-      ? `The replacement of safekeeper ${leaving} is aborted by the storage controller`
+      ? `The storage controller aborts the replacement of safekeeper ${leaving}`
       : `The storage controller moves the timeline away from safekeeper ${leaving}, to ${target.join(', ')}`;
   if (absent.length > 0)
     return `${what} when safekeeper ${absent.join(' and ')} responds. If the timeline moved now, the storage controller would delete the old replica there later, and with it the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;

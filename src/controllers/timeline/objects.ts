@@ -49,8 +49,8 @@ export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>,
 }
 
 /**
- * Whether the timeline is a routine part of a mass loss, and so gets no SafekeeperTimeline and no events. For thousands
- * of timelines, writing those would take longer than the recoveries, and add no information.
+ * Whether very many timelines have lost a replica (a *mass loss*), and this timeline's recovery goes as usual. Such a timeline gets no
+ * SafekeeperTimeline and no events. For thousands of timelines, writing those would take longer than the recoveries.
  */
 export function isPartOfMassLoss(
   { trackings }: Pick<ClusterRuntime, 'trackings'>,
@@ -112,7 +112,7 @@ export class InventoryObjects {
     if (object === undefined || !prune || cluster.paused !== undefined) return;
     const isOver = isGone
       ? waitedMs >= CONFIRMING_SCANS * intervalMs
-      : // A lost branch that no compute has started yet has no object of its own.
+      : // Keep an object that lists branches which lost WAL in a rescue. Such a branch has no object of its own before its first compute.
         outcome.kind === 'Settled' && isPastRetention(context) && context.status.rescue?.lostBranches === undefined;
     if (isOver) await this.remove(object, cluster, signal);
   }

@@ -122,8 +122,8 @@ function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: Pageserver
 }
 
 /**
- * Whether the gap that the rescue was planned for still exists: the pageserver cannot read further WAL from the replicas. For a timeline
- * that was retired because of such a gap, it stays true.
+ * Whether the reason for the rescue still holds: the replicas lack the WAL that the pageserver would have to read next. That stays true
+ * forever for a timeline that was retired for this reason.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -146,9 +146,9 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Adds `shortfall`, which says that the replicas cannot continue the pageserver's WAL, and sets it to the pageserver's current position.
- * Normally `shortfall` ends when the pageserver advances, because that shows that a compute has filled a replica again. But in these phases
- * it is the rescue itself that makes the pageserver advance.
+ * Marks the replicas as unable to continue the pageserver's WAL from its current position (`shortfall`). It is used while a rescue creates
+ * seeds. Normally that mark ends when the pageserver advances, because that shows that a compute has sent the missing WAL to a replica. But
+ * during a rescue the pageserver may advance because of the rescue itself.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -213,8 +213,8 @@ async function askWhetherDeleted(
 }
 
 /**
- * Notes which process of a safekeeper reports each lost replica. A loss is remembered while the safekeeper does not
- * respond, because the same process may return.
+ * Notes each lost replica, and which process of its safekeeper reports the loss. A loss is remembered while the safekeeper does not
+ * respond, because the same process may respond again later.
  */
 async function followLosses(
   { cluster, record, timeline, tracking, clock }: ReconcileContext,
@@ -234,7 +234,7 @@ async function followLosses(
       });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Ask the safekeeper when its process started only if it has had the timeline, or has a known loss. Most other
+    // Ask a safekeeper for its process's start time only if the safekeeper has had the timeline, or is known to have lost it. Most other
     // safekeepers are not members, and the start time from the last scan is good enough for them.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined

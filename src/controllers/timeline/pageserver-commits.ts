@@ -108,7 +108,8 @@ async function compare(
 }
 
 /**
- * Compares the last commit that `wal` has before `position` with the pageserver's last commit before that LSN, which was made at `timeUs`.
+ * Checks whether a replica's `wal` has the pageserver's history, by comparing the times of their last commits before `position`. `timeUs`
+ * is the time of the pageserver's last commit before that LSN.
  */
 export async function compareLastCommit(
   asking: Asking,

@@ -27,8 +27,8 @@ export async function checkPageserverHistory(
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check only replicas whose history may diverge before the end of the baseline. If a history diverges later,
-    // a compute with a term that is not in the baseline has written it, and the rescue's plan recognizes that without this check.
+    // Once a rescue is planned, check only replicas whose history may diverge before the last WAL that the baseline knows. A history that
+    // diverges later was written in a term that the baseline does not have. The rescue's plan recognizes that without this check.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

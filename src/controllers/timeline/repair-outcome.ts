@@ -112,7 +112,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
     : { ...outcome, isRepairing: true, message, repairCause };
 }
 
-/** The safekeeper's last repair; undefined unless it was for the same problem. */
+/** The last repair of this safekeeper. Undefined if that repair is known to have been for another problem than this timeline's. */
 function lastRepair(
   { cluster, record }: ReconcileContext,
   id: SafekeeperId,

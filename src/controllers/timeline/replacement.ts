@@ -37,8 +37,8 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
 }
 
 /**
- * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as
- * replaced as soon as the spec asks to move its timelines.
+ * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as replaced as soon as
+ * `spec.replace` or `spec.drain` names it.
  */
 function learnMigration(
   { key, record, cluster: { spec, migrations } }: ReconcileContext,
@@ -52,8 +52,8 @@ function learnMigration(
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
-  // If the spec no longer asks for a move that has begun, keep listing it until the storage controller has finished or
-  // aborted it.
+  // A migration may have begun before a person removed the safekeeper from `spec.replace` or `spec.drain`. Keep counting that safekeeper as
+  // replaced until the storage controller has finished or aborted the migration.
   const undone = members.sets.length > 1 || !isTold ? begun.filter((id) => !moves.has(id)) : [];
   const replaced = sortedIds([...leaving, ...undone]);
   const hasMoved = replaced.every((id) => !current.includes(id));
@@ -61,9 +61,9 @@ function learnMigration(
 }
 
 /**
- * The safekeepers whose migration has begun. An earlier operator process may not have stored that, so a safekeeper also
- * counts if its successor is already a member. The migration is then requested once more, which makes the storage
- * controller tell the computes the new members.
+ * The safekeepers from which the timeline has begun to migrate away. An earlier operator process may have begun a migration without storing
+ * that. So a former member also counts if its successor is already a member. The migration is then requested once more, which makes the
+ * storage controller tell the computes the new members.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
@@ -80,7 +80,7 @@ export function begunMoves(
   return sortedIds([...memberFacts.replaced, ...unseen]);
 }
 
-/** The replacement in the status, with the list of safekeepers that the timeline's compute needs. */
+/** The entry `status.replacement`: which members were replaced, and the value of `neon.safekeepers` that the compute needs now. */
 export function replacementEntry(
   { record, cluster, status }: ReconcileContext,
   { members, replicas }: Planned,

@@ -44,9 +44,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before a refused status is written again. The wait is short, because people see an outdated status
- * meanwhile. But it grows by `each` for every tracked timeline, so that the whole cluster causes about one write a
- * second.
+ * How long to wait before writing a status again that the API server has refused. The wait is short, because people see an outdated status
+ * meanwhile. But it grows by `each` ms for every timeline that the operator is working on, so that the whole cluster causes about one such
+ * write a second.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 

@@ -18,11 +18,10 @@ const AGAIN_MS_MIN = 500;
  * because drains and rollouts wait until the operator sees the compute stream again.
  */
 const DETACHED_MS_MIN = 2_000;
-/** The shortest interval for checking whether the compute uses the new list of safekeepers. */
+/** After a member was replaced: the shortest interval between checks whether the compute's `neon.safekeepers` names the successor. */
 const NEW_LIST_MS_MIN = 60_000;
 /**
- * The interval between reconciles grows by this for each waiting timeline, so that at most 50 of them are read a
- * second.
+ * With many timelines, the interval between a timeline's reconciles is at least their number times this, which allows 50 reads a second.
  */
 const POLL_MS_EACH = 20;
 
@@ -80,8 +79,8 @@ function pollAfterMs({ cluster, clock }: ReconcileContext, judged: Judged, isBus
 }
 
 /**
- * The delay before the next reconcile of a timeline that goes into the `Backlog`, because it only waits for its
- * recovery in a mass loss, and is not urgent. Undefined for any other timeline.
+ * When very many timelines have lost a replica, those without a compute wait for their recovery in the `Backlog`, where they are rarely
+ * read. For such a timeline, this returns the delay in ms before its next reconcile. Undefined for any other timeline.
  */
 function backlogDelayMs(
   { cluster, rescue, clock }: ReconcileContext,
@@ -96,8 +95,8 @@ function backlogDelayMs(
 }
 
 /**
- * For how many ms a reconcile of the timeline would only refresh its status, and could start nothing. A scan or a free slot for recoveries
- * can still trigger a reconcile sooner.
+ * For how many ms the timeline can only wait, so that a reconcile would merely refresh its status. It is still reconciled sooner if a scan
+ * finds a change, or if its turn in the queue of recoveries comes.
  */
 function idleForMs(outcome: Outcome, nowMs: number): number {
   if (outcome.kind === 'Queued') return Infinity;
@@ -110,7 +109,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      // Do not apply `AGAIN_MS_MIN` to a retry's backoff, which is meant to be very short while commits wait.
+      // Do not apply the minimum delay to the retry of a failed recovery. That retry must come very soon while commits wait.
       const waitMs = Math.max(
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
@@ -121,14 +120,14 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // Check a hollow replica often. A compute may be refilling it, and the status must then not ask people to stop
-      // the safekeeper.
+      // Check a hollow replica often, because a compute may be sending it the missing WAL. In that case the status must not ask people to
+      // stop the safekeeper.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':
     case 'Propose':
     case 'Problem':
-    // A queued timeline is enqueued earlier if its turn comes.
+    // A timeline that waits for other recoveries needs no shorter interval, because it is reconciled at once when its turn comes.
     case 'Queued':
       return BLOCKED_RECHECK_MS;
     case 'Observing':

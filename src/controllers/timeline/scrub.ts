@@ -12,16 +12,17 @@ import type { ReconcileContext } from './steps.ts';
 
 type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
 
-/** The most segments that one round compares. A safekeeper hashes that many in about half a second. */
+/** The most segments of a timeline that one periodic check compares. A safekeeper hashes that many in about half a second. */
 const ROUND_SEGMENTS_MAX = 16;
 /** The time limit for comparing WAL between members. The timeline's reconcile waits for that comparison. */
 const TIMEOUT_MS = 20_000;
 
 /**
- * Compares some segments between the members, different ones in each round, and marks members with wrong bytes as damaged. If marking them
- * all would leave too few witnesses for a repair, the others are marked only after that repair. Using them as witnesses meanwhile is safe:
- * a member with wrong bytes still reports correctly where its WAL ends, and `restore` takes each WAL record from a member that has it
- * intact.
+ * Compares some segments between the members, different segments in each `round`, and marks members with wrong bytes as damaged.
+ *
+ * A repair needs enough witnesses, so only as many members are marked as can be spared. Any further member with wrong bytes is marked after
+ * that repair. Until then it is safe to use as a witness: it still reports correctly where its WAL ends, and `restore` takes each WAL
+ * record from a member that has that record intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -49,9 +50,9 @@ export async function scrub(
 }
 
 /**
- * Checks whether a member that was damaged still is, once none of its WAL files seems to be missing. Complete files alone do not prove that
- * the damage is gone: the bad segment may have been uploaded, and all members then read that same segment from remote storage. Undefined if
- * the check gets no response.
+ * Checks whether a replica that was marked as damaged is still damaged, although none of its WAL files seems to be missing any more.
+ * Complete files do not prove that the damage is gone: the bad segment may have been uploaded, and all members then read that segment from
+ * remote storage. Undefined if the check gets no response.
  */
 export async function recheckDamage(
   context: ReconcileContext,

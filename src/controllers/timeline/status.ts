@@ -196,8 +196,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       safekeeperId,
       state,
       generation,
-      // Write the status when `lostSince` changes, which happens when the clock is adjusted. The next operator process
-      // uses it to tell which losses happened together.
+      // Write the status when `lostSince` changes, which happens when the wall clock is adjusted. After a restart, the operator uses
+      // `lostSince` to tell which replicas were lost at the same time.
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
@@ -217,8 +217,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // Write the status when the message of a pause changes, because that message says when the pause ends. The same
-      // goes for reasons with several causes, which only the message tells apart.
+      // A changed message counts as a change in two cases. The message of `Paused` says when the pause ends. And if a reason can have
+      // several causes, only the message says which cause applies.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];
@@ -299,8 +299,8 @@ export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }
 }
 
 /**
- * Whether a newly read status still shows this recovery. It may not, if another operator believes that it is the
- * leader: that one writes its own recovery there, and removes the entry when it has finished.
+ * Whether a newly read status still shows this recovery. It may not if a second operator process believes that it is the leader. That
+ * process overwrites `status.recovery` with its own recovery, and removes the field when it has finished.
  */
 export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task: RecoveryTask): boolean {
   const { recipient, startedAt } = recoveryEntry(task);

@@ -42,11 +42,11 @@ export interface ReconcileContext extends Observer {
   readonly settings: RecoverySettings;
   /** Why the timeline is paused, so that nothing may change; undefined if it is not paused. */
   readonly paused: string | undefined;
-  /** Time in ms until the object's own pause ends by itself; infinite otherwise. */
+  /** Time in ms until a pause that is set on the SafekeeperTimeline expires. Infinite if there is no pause that expires. */
   readonly resumesAfterMs: number;
 }
 
-/** The timeline with one observation of its replicas. */
+/** The context of a reconcile, together with the responses that the safekeepers have just given about their replicas. */
 export interface Observed extends ReconcileContext {
   readonly observation: Observation;
   /** Monotonic time in ms at which the reads of the replicas began. */
@@ -55,7 +55,7 @@ export interface Observed extends ReconcileContext {
   readonly ingested: Ingested | undefined;
 }
 
-/** What the plan step has concluded from the reads, and the actions that follow. */
+/** The result of the planning step of a reconcile: the plan's input, the plan, and the actions to carry out. */
 export interface Decision {
   readonly input: PlanInput;
   readonly planned: Planned;
@@ -70,10 +70,10 @@ export interface WantedMigration {
   readonly laggards: readonly SafekeeperId[];
 }
 
-/** The state of a rescue, or of the plan for one, after this reconcile. */
+/** The state of the timeline's planned or running rescue after this reconcile. */
 export interface Rescuing {
   readonly entry: RescueEntry | undefined;
-  /** The rescue's notes for `status.internal`; undefined if the stored notes stay. */
+  /** The bookkeeping that the rescue stores in `status.internal`. Undefined leaves the stored value as it is. */
   readonly notes?: RescueNotes;
   /**
    * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need a pod's restart. Other rescues then delay
@@ -84,9 +84,9 @@ export interface Rescuing {
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
-  /** The members that may get `seed`. Their pods can be restarted for that in any order. */
+  /** The members on which the rescue may create its seed. Their pods can be restarted for that in any order. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
-  /** A new baseline, which replaces all that is remembered of the replicas. */
+  /** Set if the rescue gives the timeline a new baseline. The remembered positions of the replicas are then dropped. */
   readonly baseline?: Baseline | undefined;
   /** Why the timeline was given up, if it was. */
   readonly retired?: string | undefined;
@@ -96,9 +96,9 @@ export interface Rescuing {
   readonly handled?: string | undefined;
 }
 
-/** The result of carrying out a decision. */
+/** The result of the step of a reconcile that carries out the plan. */
 export interface Acted {
-  /** The plan, updated with the evidence that was read for it. */
+  /** The plan, updated with the results of the checks that were made before carrying it out, such as the checks of disks. */
   readonly planned: Planned;
   /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper has not answered the checks of its disk. */
   readonly held?: Veto | 'Queued' | 'Uninspected' | 'Migrating' | undefined;
@@ -109,7 +109,7 @@ export interface Acted {
    */
   readonly pending?: {
     readonly kind: 'Pull' | 'Migrate';
-    /** Set if the work may start without a status write. The status then shows it from the next reconcile on. */
+    /** Set if the pull may start before the status shows it. The status then shows it from the next reconcile on. */
     readonly isUnannounced?: boolean;
     start(): void;
     drop(): void;
@@ -120,7 +120,7 @@ export interface Acted {
 export interface Judged extends Acted {
   readonly outcome: Outcome;
   readonly verdict: TimelineVerdict;
-  /** The verdict of the previous reconcile. */
+  /** The stored result of the timeline's previous reconcile. */
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;

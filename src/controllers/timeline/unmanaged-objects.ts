@@ -129,7 +129,7 @@ export class UnmanagedObjects {
     // deleted them, probably because a backup tool has restored them without their owner references.
     return isMadeByInventory(metadata.labels)
       ? {
-          ...missing('delete all SafekeeperTimelines that the operator created for it'),
+          ...missing('delete all SafekeeperTimelines that the operator created for that cluster'),
           cause: { kind: 'ClusterGone', selector: `${labels.cluster}=${name}` },
         }
       : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };

@@ -42,7 +42,7 @@ test('nothing is copied from witnesses that differ while no checksum can decide'
   await world.untilTimeline(
     '1',
     'refused',
-    ({ status }) => status?.message?.includes(`copies of segment ${SEGMENT} differ`) === true,
+    ({ status }) => status?.message?.includes(`segment ${SEGMENT} differs between the witnesses`) === true,
   );
   expect(world.pulls()).toEqual([]);
 });

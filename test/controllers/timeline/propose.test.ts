@@ -18,7 +18,7 @@ test('a proposal waits for its own id, and an approval counts once', async () =>
 
   world.annotate(1, { [APPROVE]: 'stale' });
   const refused = await world.untilTimeline(1, 'refused', ({ status }) => status?.lastHandledApprove === 'stale');
-  expect(refused.status?.message).toContain('belongs to another proposal');
+  expect(refused.status?.message).toContain('is not the id of the recovery that the operator proposes now');
   expect(world.pulls()).toEqual([]);
 
   world.annotate(1, { [APPROVE]: proposal.id });

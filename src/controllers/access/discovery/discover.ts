@@ -118,8 +118,7 @@ export async function foundBefore(
   const { observedGeneration, protection, internal } = object.status ?? {};
   const placed = valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
   if (observedGeneration === generation && placed.size > 0) return placed;
-  // If the previous spec was unusable, the status lists no safekeepers. Take them from the protection controller's part
-  // of the status instead.
+  // If the previous spec was unusable, `status.safekeepers` is empty. So also take the ids that the protection controller has stored.
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
   for (const [id, name] of placed.size > 0 ? valuesInStatus(object, ({ pod }) => pod) : podsOfIdentities(object)) {
@@ -166,8 +165,8 @@ function valuesInStatus<Value>({ status }: SafekeeperCluster, valueOf: (entry: S
 }
 
 /**
- * UIDs of the running pods that have the IP address of `url`, in all namespaces, or in `namespace` if the operator may
- * see only that one. Empty when `url` has a host name.
+ * UIDs of the running pods that have the IP address in `url`. All namespaces are searched, or only `namespace` if the operator lacks the
+ * permission for more. Empty if `url` has a host name instead of an IP address.
  */
 async function podsAt(
   client: Pick<KubeClient, 'list'>,

@@ -16,12 +16,15 @@ export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly s
   return { kind: 'Exec', pod: name, container: sealsAt.container, words: ['sh', '-c', script] };
 }
 
-/** The timelines that the pod has reported as sealed, and whose seals nobody has lifted since. */
+/** The timelines that the pod's `restore` has reported as sealed, except those whose seals a person has removed since. */
 export function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {
   return sealed?.timelines.filter((id) => lifted?.timelineIds.includes(id) !== true) ?? [];
 }
 
-/** The command that lifts the pod's seals of the timelines in `only`, or all its seals, and annotates the pod. */
+/**
+ * The command with which a person removes the pod's seals: those of the timelines in `only`, or else all. The command also annotates the
+ * pod, which tells the operator that the seals are gone.
+ */
 export function liftAndAnnotate(pod: SafekeeperPod, only: readonly string[] | undefined): Action | undefined {
   const { name, sealed, lifted } = pod;
   const own = sealsLeftIn(pod).filter((id) => only?.includes(id) ?? true);

@@ -7,8 +7,8 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 
 export interface Lifted {
   /**
-   * The time at which the `restore` container that reported the seals ended. It ties the annotation to that run, because a later run in the
-   * same pod may have sealed the timelines again.
+   * The time at which the run of `restore` that left these seals ended. The annotation about removed seals holds only for that run, because
+   * a later run in the same pod may have sealed the timelines again.
    */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];
@@ -20,7 +20,10 @@ export function liftedIn(pod: Pod, sealed: readonly string[] = []): Lifted {
   return { reportedAt, timelineIds: sealed.filter((_, index) => at === reportedAt && indexes.includes(`${index}`)) };
 }
 
-/** The annotation's value: the time of the report of `restore`, and the indexes of the lifted seals in that report. */
+/**
+ * The value of the pod annotation that says which seals a person has removed. It has the time at which `restore` ended, and the indexes of
+ * the removed seals in `sealed`, the list of sealed timelines that `restore` has reported.
+ */
 export function formatLifted({ reportedAt, timelineIds }: Lifted, sealed: readonly string[]): string {
   return [reportedAt, ...sealed.flatMap((id, index) => (timelineIds.includes(id) ? index : []))].join();
 }

@@ -19,8 +19,8 @@ interface Planned {
 export class PlannedRestarts {
   private last: Planned | undefined;
   /**
-   * The pods that were deleted under the operator's lock for stopping pods, whether or not they were ready. An entry stays until its
-   * safekeeper has a ready pod again.
+   * The pods that the operator or the command `repair` has deleted in order to restart them, whether or not they were ready. An entry stays
+   * until its safekeeper has a ready pod again.
    */
   private readonly orders = new Map<SafekeeperId, { readonly uid: string; readonly atMs: number }>();
 

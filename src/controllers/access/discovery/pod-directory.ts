@@ -43,7 +43,7 @@ export interface Discovery {
   readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
   /** Pods that have not reported an id and belong to no known safekeeper, each with the reason. */
   readonly unidentified: readonly SilentPod[];
-  /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
+  /** Whether the safekeeper's id is known for every pod. If not, the size of the cluster is unknown. */
   readonly isComplete: boolean;
   /** Safekeepers that this search has found at a new address, which is now in use. */
   readonly moved: ReadonlyArray<Pick<FoundSafekeeper, 'id' | 'url'>>;
@@ -66,7 +66,7 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/** The last search that found more pods than safekeepers. */
+/** What the operator saw the last time that it found more pods than it knew safekeepers. */
 interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never responded. */
@@ -121,7 +121,7 @@ export class PodDirectory {
     const { claims, unreachable } = await this.identify(pods, signal);
     const conflicts = new Map<SafekeeperId, IdConflict>();
     const moved: Array<Pick<FoundSafekeeper, 'id' | 'url'>> = [];
-    /** Ids that several addresses claim, and for which no earlier address is known. */
+    /** Safekeeper ids that are reported at several addresses, and for which no earlier address is known. */
     const disputed = new Map<SafekeeperId, string>();
     let extraCount = 0;
     for (const [id, [first, second, ...more]] of groupById(claims)) {
@@ -180,8 +180,8 @@ export class PodDirectory {
   }
 
   /**
-   * The pods that were deleted before they ever responded, and are expected back. If they were ignored, one or two
-   * safekeepers could be mistaken for the whole cluster.
+   * The pods that were deleted before they ever responded, and that are expected to be created again. If they were ignored, the operator
+   * could assume that the cluster consists of only the remaining one or two safekeepers.
    */
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
     if (this.shortfall === undefined) return [];
@@ -233,11 +233,10 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The pod itself has changed its address, so no old process is left at the former one.
     if (home.podUid === pod.uid) return undefined;
-    // If a listed pod has reported an id at the old address, the old process is not there unnoticed: should that be the same id, `refresh`
-    // already reports a conflict.
+    // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. Either that pod is a different
+    // safekeeper, or it has the same id, and `refresh` already reports the conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // Another pod has the old address and does not respond yet. If the old pod's UID is unknown, this may be the old
-    // pod itself.
+    // A pod that has not reported an id has the old address. It may be the safekeeper's old pod only if that pod's UID is unknown.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

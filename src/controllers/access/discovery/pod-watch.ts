@@ -39,7 +39,7 @@ export interface PodWatchOptions {
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
-  /** By pod UID, the highest restart count of a run that has ended. Infinity if the pod was deleted. */
+  /** By pod UID, the highest restart count at which the safekeeper's container is known to have stopped. Infinity for a deleted pod. */
   private readonly ended = new Map<string, number>();
   /** The pod whose annotation holds the lock that lets one pod stop at a time (the *turn*). */
   private turnKeeper: Pod | undefined;

@@ -40,9 +40,7 @@ export interface SafekeeperPod {
   /** The container and the directory in which a person can remove the pod's seals. Undefined if it has none. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   readonly lifted?: Lifted;
-  /**
-   * Set if the pod's `restore` container can read remote storage for a rescue, or if the next pod's `restore` could.
-   */
+  /** Set if `restore` can read remote storage for a rescue, either in this pod or in the pod that would replace it. */
   readonly storageReader?: PodStorageReader | undefined;
 }
 

@@ -10,8 +10,8 @@ export class EmptiedCluster {
   /** A lower bound on the number of timelines that are missing. */
   count: number;
   /**
-   * How many timelines each safekeeper listed before this operator started. Undefined once `follow` has compared that with the current
-   * lists.
+   * How many timelines each safekeeper listed before this operator process started. Undefined once these numbers have been compared with
+   * the safekeepers' current lists.
    */
   private listedBefore: ReadonlyMap<SafekeeperId, number> | undefined;
 
@@ -38,7 +38,8 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // If the storage controller lists the timelines, they are known by name, and each raises an alarm of its own.
+    // If the storage controller lists the timelines, the missing ones are known by name. Each then reports its own loss, so they need not
+    // be counted here.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
     // End the alarm only when as many timelines are back as were missing. A few timelines prove nothing, because computes may have created
     // them again, empty.

@@ -82,7 +82,7 @@ export async function scanCluster(
   const views = await Promise.all([...safekeepers].map(scan));
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
-    // Keep the earlier list of timelines, because another safekeeper may have responded at this address.
+    // In an id conflict, keep the earlier list of timelines, because the new list may have come from another safekeeper.
     const conflict = (why: IdConflict): SafekeeperView => ({
       ...view,
       timelines: before.views.get(view.id)?.timelines,

@@ -11,8 +11,8 @@ export function isForced(setting: string): boolean {
 }
 
 /**
- * The forced value that encodes the tenant's value `own`, which is empty if the tenant has none. A value that is not a
- * whole number of seconds, or is above 11 days, is not encoded.
+ * The short `checkpoint_timeout` that forces an upload. Its micro- and nanoseconds encode `own`, the tenant's original setting, which is
+ * empty if the tenant has none. `own` is not encoded if it is not a whole number of seconds, or is above 11 days.
  */
 export function forcedInPlaceOf(own: string): string {
   const noted = own === '' ? 1 : secondsOf(own) + 2;
@@ -20,7 +20,7 @@ export function forcedInPlaceOf(own: string): string {
   return ['1s 1ms', ...parts.filter((part) => !part.startsWith('0'))].join(' ');
 }
 
-/** Decodes the tenant's own value from a forced one; undefined if none is encoded. */
+/** Decodes the tenant's original `checkpoint_timeout` from the short value that a rescue has set. Undefined if none is encoded. */
 export function replacedBy(setting: string): string | undefined {
   const [, micro = 0, nano = 0] = FORCED.exec(setting) ?? [];
   const seconds = Number(micro) * 1_000 + Number(nano) - 2;

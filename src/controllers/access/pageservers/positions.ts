@@ -39,9 +39,12 @@ interface Known extends PageserverPosition {
    */
   readonly behindSinceMs: number | undefined;
   /**
-   * Whether the pageserver is known to have the same WAL history as the replicas. `Advanced`: yes, because it has just read WAL from them.
-   * `Checked`: yes, the replicas' WAL was checked at this position. `Outdated`: not known any more, because the replicas may have changed
-   * since. If the next reading shows progress, that progress may date from before the change, so it does not count either.
+   * Whether the pageserver is known to have the same WAL history as the replicas.
+   *
+   * - `Advanced`: yes, because it has just read WAL from them.
+   * - `Checked`: yes, because the replicas' WAL was checked at this position.
+   * - `Outdated`: no longer known, because the replicas may have changed. Even a higher position at the next read proves nothing, because
+   *   the pageserver may have reached it before the replicas changed.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -89,8 +92,8 @@ export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
   /**
-   * Tenants that are being read now, without waiting for the next sweep. Each has the callbacks that wait for the
-   * result, by `tenant/timeline`.
+   * Tenants whose positions are being read on request, without waiting for the next periodic read of all tenants. Each has the callbacks
+   * that wait for the result, by `tenant/timeline`.
    */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
@@ -151,8 +154,8 @@ export class Positions {
   }
 
   /**
-   * Returns the last reading, or undefined before the first. Unless that reading is very recent, this also begins a new
-   * one, and calls `onRead` when it ends.
+   * Returns what the pageservers last reported about the timeline, or undefined if they have not been asked yet. Unless that answer is very
+   * recent, this also asks them again, and calls `onRead` when that request has ended.
    */
   read(timeline: TenantTimelineId, onRead?: () => void): PageserverReading | undefined {
     const nowMs = this.options.clock.monotonicMs();
@@ -172,9 +175,8 @@ export class Positions {
   }
 
   /**
-   * Whether the pageserver is still at `lsn`, and the replicas' WAL has not been checked at that position yet. If the
-   * last reading is too old to tell, this returns false and begins a new reading, which calls `onStill` if it finds the
-   * same position.
+   * Whether the pageserver's position is still `lsn`, and the replicas' WAL has not been checked at that position yet. If the last known
+   * position is too old to tell, this returns false and asks the pageserver again. `onStill` is called if the position is then unchanged.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -199,8 +201,8 @@ export class Positions {
   }
 
   /**
-   * Schedules a new read of all tenants. Call it when a safekeeper may have just started: its disk may have been rolled
-   * back while it was stopped.
+   * Schedules a new read of the pageservers' positions in all tenants. Call it when a safekeeper may have just started. Its disk may have
+   * been rolled back while it was stopped, which a comparison with those positions can show.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;

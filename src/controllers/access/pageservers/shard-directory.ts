@@ -13,22 +13,22 @@ export interface PlacedShard extends Shard {
    */
   readonly isGone: boolean;
   /**
-   * Whether the shard was listed at a time when all pageservers responded, so that no newer attachment was overlooked
-   * then.
+   * Whether the shard was listed at a time when all pageservers responded. If not, a pageserver that did not respond may have taken the
+   * shard over.
    */
   readonly isConfirmed: boolean;
 }
 
 export interface ShardDirectoryOptions {
   readonly http: HttpSender;
-  /** The addresses of all pageservers, or for each one without an address the reason. The call has its own deadline. */
+  /** Returns an entry for each pageserver: its address, or a `Failure` that says why it has none. The call has its own deadline. */
   readonly findUrls: (signal: AbortSignal) => Promise<ReadonlyArray<string | Failure>>;
   readonly clock: Clock;
 }
 
 interface Listing {
   readonly tenants: ReadonlyMap<TenantId, readonly PlacedShard[]>;
-  /** The first pageserver that did not list its shards, or why none was found. */
+  /** The error of the first pageserver that did not list its shards, or the reason why no pageserver was found. */
   readonly problem: string | undefined;
 }
 
@@ -69,8 +69,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Why the tenant may have moved away from the pageservers that {@link shardsOf} returns; undefined if it has not. Even then their
-   * positions remain valid as lower bounds, because a pageserver reads only committed WAL.
+   * Why the tenant may have moved away from the pageservers that {@link shardsOf} returns; undefined if it is known not to have moved. Even
+   * after a move, the old pageservers' positions remain valid as lower bounds, because a pageserver reads only committed WAL.
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
@@ -89,7 +89,7 @@ export class ShardDirectory {
     this.last = { ...this.last, tenants: new Map(kept) };
   }
 
-  /** All shards of the tenant at the last listing. Throws a Failure `PageserverSilent` unless they are complete and active. */
+  /** The tenant's shards, as the pageservers last listed them. Throws a Failure `PageserverSilent` if a shard is missing or not active. */
   shardsOf(tenant: TenantId): readonly PlacedShard[] {
     const newest = new Map<number, PlacedShard>();
     const all = this.last.tenants.get(tenant) ?? [];
@@ -101,7 +101,7 @@ export class ShardDirectory {
     const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
     const gone = shards.find(({ isGone }) => isGone);
-    const newer = `the timeline's tenant in generation ${gone?.generation}, which ${gone?.client.url} had before. If the tenant was created again, restart the operator`;
+    const newer = `the current attachment of the timeline's tenant. It was last seen on ${gone?.client.url}, with attachment generation ${gone?.generation}. If the tenant was deleted and created again, restart the operator`;
     const inactive = gone === undefined ? "the timeline's tenant in the state Active" : newer;
     const what = this.lacks(tenant)
       ? 'its tenant'

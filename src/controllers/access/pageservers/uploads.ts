@@ -18,8 +18,8 @@ export interface UploadsOptions {
 }
 
 /**
- * How long the short `checkpoint_timeout` that forces an upload stays in place after a rescue last asked for an upload. This is longer than
- * the default `compaction_period`, at which a pageserver checks the timeout, so the upload has begun by then.
+ * A rescue forces an upload by giving the tenant a short `checkpoint_timeout`. That setting stays for this long after the rescue's last
+ * request. A pageserver checks the timeout once in each `compaction_period`, whose default is shorter, so the upload has begun by then.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -39,14 +39,14 @@ export class Uploads {
   private readonly recent = new LRUCache<string, { readonly atMs: number; readonly done: Promise<unknown> }>({
     max: TENANTS_MAX,
   });
-  /** Tenants that may have the short `checkpoint_timeout`, each with the time at which a rescue last asked for it. */
+  /** Tenants whose `checkpoint_timeout` may have been shortened to force an upload, each with the time of the last call of `watch`. */
   private readonly watched = new Map<TenantId, number>();
 
   constructor(options: UploadsOptions) {
     this.options = options;
   }
 
-  /** The tenant's current `checkpoint_timeout`, which may be a forced value. Empty if the tenant has none. */
+  /** The tenant's current `checkpoint_timeout`, which may be the short one that a rescue sets. Empty if the tenant has none. */
   setting(tenant: TenantId, signal: AbortSignal): Promise<string> {
     return this.shared(`read ${tenant}`, () =>
       this.atOwner(tenant, (owner) => owner.checkpointTimeout(tenant, signal)),
@@ -54,16 +54,16 @@ export class Uploads {
   }
 
   /**
-   * Forces an upload, which follows within the tenant's `compaction_period`. `own` is the tenant's
-   * `checkpoint_timeout`, which the caller must have stored before.
+   * Makes the pageserver upload within the tenant's `compaction_period`, by setting a short `checkpoint_timeout`. `own` is the tenant's
+   * original value of that setting. The caller must have stored it, so that it can be put back.
    */
   async force(tenant: TenantId, own: string, signal: AbortSignal): Promise<void> {
     await this.set(tenant, forcedInPlaceOf(own), signal);
   }
 
   /**
-   * Puts the tenant's own `checkpoint_timeout` back. It changes nothing if somebody has set another value meanwhile, or
-   * if the original value is neither stored nor encoded in the forced one.
+   * Puts the tenant's original `checkpoint_timeout` back, after a rescue has shortened it. Changes nothing if somebody has set another
+   * value meanwhile, or if the original value is unknown. It is known from `stored`, or because the short value encodes it.
    */
   async reset(tenant: TenantId, stored: string | undefined, signal: AbortSignal): Promise<void> {
     const setting = await this.setting(tenant, signal);
@@ -72,8 +72,8 @@ export class Uploads {
   }
 
   /**
-   * Arranges for the tenant's `checkpoint_timeout` to be put back half a minute after the last call, unless a rescue
-   * has done that by then.
+   * Arranges for the tenant's original `checkpoint_timeout` to be put back half a minute after the last call of this method, unless a
+   * rescue has put it back by then.
    */
   watch(tenant: TenantId): void {
     this.watched.set(tenant, this.options.clock.monotonicMs());
@@ -98,9 +98,9 @@ export class Uploads {
   }
 
   /**
-   * Checks whether all the timeline's WAL that the pageserver has not uploaded consists of WAL records that change no data. A pageserver
-   * never uploads such records on their own. Returns undefined if there is other WAL, or none. Otherwise returns `Needed` if a branch of
-   * the tenant begins in WAL that is not uploaded, and `Droppable` if no branch does.
+   * Looks at the timeline's WAL that the pageserver has read but not uploaded. Returns undefined if there is no such WAL, or if some of it
+   * changes data. Otherwise it consists of records that change no data, which a pageserver never uploads on their own. The result is then
+   * `Needed` if a branch of the tenant begins in WAL that is not uploaded, and `Droppable` if no branch does.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -108,9 +108,9 @@ export class Uploads {
   }
 
   /**
-   * Attaches the tenant again, which takes each of its timelines back to its last upload. It does so only if no
-   * timeline loses data by that. Timelines for which `hasQuorum` holds lose nothing, because the pageserver reads their
-   * WAL from the safekeepers again.
+   * Makes the pageserver forget WAL records that change no data and are not uploaded. For that it attaches the tenant again, which takes
+   * all the tenant's timelines back to their last upload. So it does nothing if a timeline would lose data. Timelines for which `hasQuorum`
+   * returns true lose nothing, because the pageserver reads their WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -144,7 +144,7 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Answer no for a sharded tenant, because its shards upload their position even after WAL records that change no data.
+    // Return false for a sharded tenant. Its shards do upload their position after WAL records that change no data.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))

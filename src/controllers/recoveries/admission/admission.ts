@@ -17,7 +17,7 @@ export interface Exposure {
   readonly computeConnected: boolean;
 }
 
-/** A permit for one recovery between two safekeepers. Disposing it frees the place. */
+/** A permit to run one recovery between two safekeepers, under the concurrency limits. Dispose it to let another recovery begin. */
 export interface Slot extends Disposable, Pair {
   /**
    * Resolves when this recovery may read the replicas one last time (the *final read*), which it does right before the pull. Rejects with
@@ -55,11 +55,11 @@ export const TURN_TIMEOUT_MS = 10_000;
 /** The longest time that may pass between a recovery's last read of the replicas and its pull. */
 export const PULL_TIMEOUT_MS = 1_000;
 
-/** How many recoveries may be prepared ahead of their pull. */
+/** Limits on how many recoveries may prepare their pull at once, for example by checking disks and raising the fence. */
 interface LookaheadLimits {
-  /** The number of prepared recoveries is at most the limits for concurrent pulls, multiplied by this factor. */
+  /** At most this many recoveries may be under way for each pull that the concurrency limits allow. */
   readonly factorMax: number;
-  /** No more recoveries are prepared than can be expected to start their pull within this time. */
+  /** A further recovery begins only if its pull can be expected to start within this time. */
   readonly waitMs: number;
 }
 
@@ -73,8 +73,8 @@ const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0
 const SLOW_PULL_BYTES_PER_SECOND = 10_000_000;
 
 /**
- * Limits how many recoveries run at once ("One pull at a time" in docs/internals/recovery.md), and admits the timelines
- * most at risk first. Callers never block: `onFree` tells a timeline without a slot when to ask again.
+ * Limits how many recoveries run at once ("One pull at a time" in docs/internals/recovery.md), and admits the timelines most at risk first.
+ * Callers never block: if a timeline is not admitted, `onFree` is called when it should ask again.
  */
 export class Admission {
   private limits: AdmissionLimits;
@@ -83,9 +83,9 @@ export class Admission {
   /** Running recoveries whose pull has succeeded, and that only read the copy back. */
   private readonly verifying = new WeakSet<Ticket>();
   private readonly waiting = new Map<ObjectKey, Ticket>();
-  /** The waiting tickets in the order of {@link Exposure}: the timeline most at risk comes first. */
+  /** The waiting recoveries, in the order that {@link Exposure} describes: the timeline most at risk comes first. */
   private readonly queue = new RecoveryQueue<Ticket>(byExposure);
-  /** Timelines that were asked to try again and have not done so yet. */
+  /** Waiting timelines that were told through `onFree` that their recovery may begin, and have not asked for their permit yet. */
   private readonly notified = new Set<ObjectKey>();
   private readonly checks: Turns<Ticket>;
   private readonly pulls: Turns<Ticket>;
@@ -158,7 +158,10 @@ export class Admission {
     if (this.dequeue(key)) this.announce();
   }
 
-  /** Queues the candidate, or keeps its place. Returns its ticket when it may enter now. */
+  /**
+   * Adds the timeline to the queue, or updates its entry without changing its order of arrival. Returns the entry if the recovery may begin
+   * now.
+   */
   private enqueue(candidate: Candidate): Ticket | undefined {
     const { key } = candidate;
     const arrival = this.waiting.get(key)?.arrival ?? this.arrivals++;
@@ -222,15 +225,15 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // Recoveries that only verify their copy count against a separate budget. Reading a large copy back takes seconds,
-    // in which the next pull can begin.
+    // Count recoveries that are only verifying their copy separately from the others. Reading a large copy back takes seconds, and the next
+    // pull can begin meanwhile.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())
       (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);
     return budget;
   }
 
-  /** Queued tickets that may enter now. The timeline most at risk comes first. */
+  /** The queued recoveries that may begin now. The timeline most at risk comes first. */
   private next(): Ticket[] {
     return this.queue.takeSlots(this.budget(), ({ key }) => !this.running.has(key));
   }

@@ -33,7 +33,7 @@ export class ConcurrencyBudget<Item extends Pair = Pair> {
   private readonly isFree: (item: Item) => boolean;
   private total = 0;
 
-  /** An item for which `isFree` is false gets no capacity, whatever the limits are. */
+  /** `taken` has the items that already run. An item for which `isFree` returns false may not start, whatever the limits allow. */
   constructor(limits: AdmissionLimits, taken: Iterable<Pair>, isFree: (item: Item) => boolean = () => true) {
     this.limits = limits;
     this.isFree = isFree;

@@ -7,11 +7,11 @@ import type { SafekeeperId } from '../../../domain/ids.ts';
  */
 export class CopyRates {
   private readonly clock: Clock;
-  /** Called when a recipient's pause is over. */
+  /** Called when the rate limit allows the next copy to a recipient. */
   private readonly onFree: () => void;
   private readonly closed: AbortSignal;
   private bytesPerSecond: number | undefined;
-  /** For each recipient, the monotonic time in ms at which its pause ends. */
+  /** For each recipient, the monotonic time in ms from which the rate limit allows the next copy. */
   private readonly usedUntilMs = new Map<SafekeeperId, number>();
 
   constructor(clock: Clock, onFree: () => void, closed: AbortSignal) {

@@ -3,9 +3,7 @@ import type { ConcurrencyBudget, Pair } from './concurrency-budget.ts';
 /** Items that wait for capacity, sorted. No two may compare as equal. */
 export class RecoveryQueue<Item extends Pair> {
   private readonly order: (a: Item, b: Item) => number;
-  /**
-   * Grouped by donor and recipient: if the first item of a group has no capacity, the rest of the group needs no check.
-   */
+  /** The items, grouped by donor and recipient. If the limits keep the first item of a group waiting, they keep the whole group waiting. */
   private readonly byPair = new Map<string, SortedList<Item>>();
 
   constructor(order: (a: Item, b: Item) => number) {
@@ -27,8 +25,8 @@ export class RecoveryQueue<Item extends Pair> {
   }
 
   /**
-   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. An item that gets none
-   * does not hold up later ones. All items stay queued.
+   * Returns the items that may start now, in the queue's order, and counts them against `budget`. An item may start if `budget` has room
+   * for it and `mayEnter` returns true. An item that must wait does not hold up later items. No item is removed from the queue.
    */
   takeSlots(budget: ConcurrencyBudget<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];

@@ -9,7 +9,7 @@ export interface Running extends Disposable {
   succeed(): void;
 }
 
-/** Lets as many tasks run at once as the limits allow. Waiting ones are taken by `order`. */
+/** Lets as many tasks run at once as the limits allow. Waiting tasks start in the sort order that the constructor is given. */
 export class Turns<Ticket extends Pair> {
   private limits: AdmissionLimits;
   private readonly clock: Clock;
@@ -32,15 +32,18 @@ export class Turns<Ticket extends Pair> {
   }
 
   /**
-   * The expected duration of a task in ms: that of the last one, or of the longest running one if that is longer.
-   * Infinite after a failure. `guessMs` is used until the first task has ended.
+   * The expected duration of a task in ms. It is the duration of the last task, or the age of the oldest running task if that is longer.
+   * Infinite if the last task has failed. `guessMs` supplies an estimate until the first task has ended.
    */
   usualMs(guessMs: () => number): number {
     const nowMs = this.clock.monotonicMs();
     return Math.max(this.lastTookMs ?? guessMs(), ...[...this.running.values()].map((sinceMs) => nowMs - sinceMs));
   }
 
-  /** Resolves when it is the ticket's turn. Disposing the result frees the place. Rejects with the signal's reason. */
+  /**
+   * Resolves when the task that `ticket` describes may start. Dispose the result when the task has ended, so that the next task can start.
+   * Rejects with the signal's reason.
+   */
   async take(ticket: Ticket, signal: AbortSignal): Promise<Running> {
     let admit = (): void => undefined;
     const admitted = new Promise<void>((resolve) => {
