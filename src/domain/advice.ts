@@ -9,9 +9,7 @@ export interface Advice {
   readonly text: string;
   /** The command that carries out the last sentence of `text`. */
   readonly action?: Action | undefined;
-  /**
-   * The words that follow the command, if the command stands inside the last sentence of `text`. May be empty.
-   */
+  /** If the command stands in the middle of the last sentence, the words after the command. May be empty. */
   readonly rest?: string | undefined;
   /** Whole sentences that follow the advice: alternatives, or how to keep the problem from recurring. */
   readonly note?: string | undefined;
@@ -39,8 +37,8 @@ type Verb =
   | { readonly kind: 'GiveUpDisk'; readonly safekeeper: number }
   | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
   /**
-   * Advise `Rescue` only if a person can accept the rescue's plan without further options. `ShowRescue` only prints the
-   * plans, and what each of them needs.
+   * `Rescue` is the command `rescue`. Advise it only if that command needs no further options. `ShowRescue` is `rescue --dry-run`, which
+   * only prints the rescue plans and what each of them needs.
    */
   | { readonly kind: 'Rescue' | 'ShowRescue' }
   | { readonly kind: 'RescueWithout'; readonly gone: readonly number[]; readonly deletesOutdated: boolean }
@@ -82,24 +80,24 @@ type OtherAction =
    */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
-/** A call of a program, without the program's name and the connection flags, which the {@link Reader} adds. */
+/** A command line without the program's name and without the flags that select a Kubernetes cluster. Both come from a {@link Reader}. */
 export interface Invocation {
   readonly program: 'Kubectl' | 'Plugin' | 'Decode';
   readonly args: string[];
   readonly containerArgs?: string[] | undefined;
 }
 
-/** How the reader of a command reaches the API server. */
+/** How the person who reads a command runs it: under which program name, and against which Kubernetes cluster. */
 export interface Reader {
-  /** The name under which the reader runs our commands; `kubectl safekeepers` by default. */
+  /** The name under which the person runs our commands; `kubectl safekeepers` by default. */
   readonly program?: string | undefined;
-  /** The flags that select the reader's cluster, with a leading space, such as ` --context prod`. */
+  /** The flags that select the person's Kubernetes cluster, with a leading space, such as ` --context prod`. */
   readonly connectionArguments?: string | undefined;
 }
 
 /** The namespace and the objects that a command applies to. */
 export interface Address extends Reader {
-  /** Undefined for the namespace of the reader's context. */
+  /** Undefined if the command uses the default namespace of the kubectl context. */
   readonly namespace: string | undefined;
   /** Name of the SafekeeperCluster. */
   readonly cluster?: string | undefined;
@@ -129,7 +127,7 @@ export interface Part {
   readonly pipeline?: Invocation[] | undefined;
 }
 
-/** Splits advice into texts and commands, which {@link describePart} later completes for a {@link Reader}. */
+/** Splits advice into texts and commands. {@link describePart} later adds the program name and the connection flags to each command. */
 export function partsOf(steps: Steps, address: Address): Part[] {
   const parts: Part[] = [];
   let open = '';
@@ -197,7 +195,7 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
     case 'ShowRescue':
       return own('rescue', ...inNamespace, '--dry-run');
     case 'RescueWithout':
-      // Names the cluster, because another one in the namespace may have the same safekeeper ids.
+      // The command names the SafekeeperCluster, because a second cluster in the namespace may have the same safekeeper ids.
       return own('rescue', `skc/${cluster}`, ...inNamespace, ...consentFlags(action.gone, action.deletesOutdated));
     case 'RescueTimeline':
       return own('rescue', object, ...inNamespace);
@@ -303,8 +301,8 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
 }
 
 /**
- * Short forms of commands, which messages mention without a line to paste. Either only the reader knows the other
- * arguments, or the message is about many timelines.
+ * Short forms of commands, for messages that cannot give a complete line to paste. That is the case if the operator does not know all
+ * arguments, or if the message is about many timelines.
  */
 export const MENTIONS = {
   restoreMissing: 'restore --missing',

@@ -1,8 +1,8 @@
 import type { Lsn } from './lsn.ts';
 
-// A *fingerprint* is a digest of a timeline's last committed WAL ("The fingerprint" in docs/internals/histories.md).
-// Disks that have forgotten a vote can grant one term to two computes, so equal terms do not prove equal WAL. Equal
-// bytes do, because they contain the times of commits and the checksums of records.
+// A *fingerprint* is a digest of a timeline's last committed WAL ("The fingerprint" in docs/internals/histories.md). Safekeepers whose
+// disks were lost or rolled back forget their votes, and can elect two computes in one term. So equal terms do not prove that two replicas
+// have the same history. Equal bytes do prove it, because WAL contains commit times and checksums.
 
 /** The range of committed WAL that a fingerprint covers. It ends at `lsn`. */
 export interface WalWindow {
@@ -21,8 +21,8 @@ export interface Fingerprint extends WalWindow {
 export type Continuity = 'Yes' | 'No' | 'Unknown';
 
 /**
- * The length of a fingerprint's window, which usually holds hundreds of commits. A safekeeper hashes that much in less
- * time than it needs to parse the request.
+ * How many bytes of WAL a fingerprint covers. That is usually hundreds of commits. A safekeeper hashes that much in less time than it
+ * needs to parse the request.
  */
 export const WINDOW_BYTES = 64n * 1024n;
 
@@ -36,7 +36,7 @@ export const DIGEST_HEX_DIGITS = 12;
 export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
-  /** Set only for a pageserver's commit: the latest commit time that the pageserver knew just before the compared commit. */
+  /** Set only if `timeUs` comes from a pageserver: the latest commit time that the pageserver has for the WAL before this commit. */
   readonly earlierUs?: bigint | undefined;
 }
 
@@ -44,9 +44,9 @@ export interface CommitTime {
 export type Mark = Fingerprint | CommitTime;
 
 /**
- * Whether WAL continues a history: `known` is a mark of that history, and `read` are the marks that were read from the WAL at the
- * same place. All comparisons of WAL contents use this function, whether the WAL is on a replica, on an old disk or in remote
- * storage, or was sent by a compute.
+ * Whether some WAL belongs to a known history. `known` is a fingerprint or commit time of that history, and `read` are the fingerprints
+ * or commit times of the WAL in question. All comparisons of WAL contents use this function, whether the WAL is on a replica, on an old
+ * disk or in remote storage, or was sent by a compute.
  */
 export function continuityOf<Kind extends Mark>(known: Kind | undefined, read: readonly Kind[] = []): Continuity {
   if (known === undefined) return 'Unknown';
@@ -58,10 +58,11 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known && 'digest' in read)
     return isSameWindow(known, read) ? (known.digest === read.digest ? 'Yes' : 'No') : 'Unknown';
   if ('digest' in known || 'digest' in read) return 'Unknown';
-  // One compute has written both times, so no two clocks are compared.
+  // Both values are timestamps from commit records, so the same commit has exactly the same time in both places.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // A later time on the pageserver need not mean another history: commit times are not strictly in WAL order, so that time may
-  // belong to an earlier WAL record. In that case `earlierUs` is the same time.
+  // `known` is the pageserver's latest commit time. If it is later than the time of the replica's commit, the histories need not differ:
+  // commit times are not strictly in WAL order, so an earlier WAL record may have the later time. In that case the pageserver had that time
+  // before the compared commit already, and `earlierUs` equals `timeUs`.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
@@ -78,8 +79,8 @@ export function lastUpTo(endLsn: Lsn, all: ReadonlyArray<Fingerprint | undefined
 }
 
 /**
- * Whether the pageserver has a replica's last commit before `askedLsn`. `askedLsn` is the pageserver's position, or the
- * end of the replica's WAL if that is earlier.
+ * The result of a test whether a replica and the pageserver have the same history: does the pageserver have the replica's last commit
+ * before `askedLsn`? `askedLsn` is the pageserver's position, or the end of the replica's WAL if that is earlier.
  */
 export interface SharedCommit {
   readonly continuity: Continuity;

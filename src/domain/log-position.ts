@@ -19,14 +19,14 @@ export function compareLogEnds(a: LogEnd, b: LogEnd): number {
 }
 
 /**
- * Order by (last_log_term, flush_lsn, term, commit_lsn). The end of the log counts more than `term`: a replica with a high term
- * and a shorter log only voted late, and copying it could drop acknowledged WAL.
+ * Orders replicas by last_log_term, flush_lsn, term and commit_lsn, in this order. The end of the WAL counts more than `term`: a replica
+ * with a higher term and shorter WAL has merely voted in a later election, and copying it could drop acknowledged WAL.
  */
 export function compareLogPositions(a: LogPosition, b: LogPosition): number {
   return compareLogEnds(a, b) || compare(a.term, b.term) || compare(a.commitLsn, b.commitLsn);
 }
 
-/** The candidates whose logs end where the most advanced one's does, sorted by position and then by id. */
+/** All replicas whose WAL ends in the same term and at the same LSN as the most advanced replica's. The best comes first. */
 export function mostAdvanced<Candidate extends LogPosition & { readonly id: SafekeeperId }>(
   candidates: readonly Candidate[],
 ): Candidate[] {

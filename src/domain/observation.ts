@@ -21,13 +21,13 @@ export interface ReplicaStatus extends LogPosition {
   readonly pgAddresses?: ReadonlyMap<SafekeeperId, string>;
   /** The size of a WAL segment in bytes. */
   readonly walSegmentSize: number;
-  /** The LSN at which the WAL of a snapshot taken now would begin; 0 if the snapshot would have no WAL. */
+  /** The LSN from which a pull from this replica would copy WAL now; 0 if the pull would copy no WAL. */
   readonly horizonLsn: Lsn;
   /** Start of the timeline's WAL. */
   readonly timelineStartLsn: Lsn;
   /** As far as this member knows, whole segments up to here are in remote storage. Only committed WAL is uploaded. */
   readonly backupLsn?: Lsn;
-  /** Size of a snapshot taken now, in bytes. */
+  /** The number of bytes that a pull from this replica would copy now. */
   readonly snapshotSizeBytes: number;
   /** The replica's term history. It may include terms that begin after the end of the replica's WAL. */
   readonly termHistory?: TermHistory;
@@ -40,7 +40,7 @@ export interface ReplicaStatus extends LogPosition {
   readonly isRead?: boolean;
   /** Set if a rescue has given the replica a temporary membership configuration. `membership` does not show that configuration. */
   readonly hasBorrowedGeneration?: true;
-  /** Set if a rescue has lowered the replica's start for a moment. `timelineStartLsn` has the true start. */
+  /** Set if a rescue has temporarily lowered the start LSN that the safekeeper reports. `timelineStartLsn` has the true start LSN. */
   readonly hasLoweredStart?: true;
   /** The digests of the replica's WAL that the operator has read together with this status. */
   readonly fingerprints?: readonly Fingerprint[];
@@ -68,7 +68,7 @@ export type Answer =
        * then, so `restore` has not checked the disk.
        */
       readonly hasSkippedRestore?: true;
-      /** Set if the safekeeper really responded "deleted", because a rescue has excluded it from the timeline. */
+      /** Set if the safekeeper's actual response was "deleted". It counts as "not found", because a rescue has excluded the safekeeper. */
       readonly isExcluded?: true;
     }
   /**
@@ -117,10 +117,7 @@ export interface RecordedReplica {
   readonly isHollow?: boolean;
 }
 
-/**
- * Whether a safekeeper's disk has the files that a snapshot needs ("No witness without its WAL" in
- * docs/internals/recovery.md).
- */
+/** Whether a safekeeper's disk has the WAL files that a pull from it needs ("No witness without its WAL" in docs/internals/recovery.md). */
 export type DiskEvidence =
   | { readonly kind: 'Complete' }
   /**

@@ -49,8 +49,8 @@ export function maxTerm(a: Term, b: Term): Term {
 }
 
 /**
- * How far the fence term advances each second. An election adds only 1, so elections never catch up with the next
- * fence.
+ * The terms of fences are derived from the time of day, and grow by this much each second. An election adds only 1 to a term, so
+ * elections never catch up with the term of the next fence.
  */
 const TERMS_PER_SECOND = 1024n;
 

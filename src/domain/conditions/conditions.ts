@@ -21,7 +21,10 @@ export type ResourceProblem = Extract<
   | 'InternalError'
 >;
 
-/** Problems that can have several causes at once. After a person has removed one cause, the message must name the next cause. */
+/**
+ * Reasons that can have several causes at once. The reason stays the same when a person removes one cause, so the message has to be
+ * updated to name the next cause.
+ */
 export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
   'Duplicate',
   'InvalidSpec',
@@ -78,7 +81,7 @@ export interface Verdict {
   readonly message: string;
 }
 
-/** The verdict for an outcome, and its event, if any. */
+/** The conditions that result from a reconcile, and the reason of the Kubernetes event to publish, if any. */
 interface OutcomeVerdict extends Verdict {
   readonly event: Reason | undefined;
 }
@@ -105,8 +108,8 @@ export function conditionsOf(outcome: Outcome, context: OutcomeContext): Conditi
 }
 
 /**
- * Returns Ready, Reconciling, Stalled and Paused, always in this order. Reconciling and Stalled are True in abnormal states, as
- * kstatus expects. While recovery is paused, Ready shows what was observed, and Reconciling and Stalled are False.
+ * Returns the conditions Ready, Reconciling, Stalled and Paused, always in this order. Reconciling and Stalled are True only in abnormal
+ * states, as Kubernetes' library kstatus expects. While recovery is paused, both are False, and Ready still shows what was observed.
  */
 export function conditionsOfVerdict(
   { ready, reconciling, stalled, message }: Verdict,
@@ -126,7 +129,7 @@ export function conditionsOfVerdict(
   ];
 }
 
-/** The event for a new outcome. A timeline that was never degraded does not count as recovered. */
+/** The Kubernetes event to publish when a reconcile has a new result. `Recovered` is published only if Ready was False before. */
 export function eventOf(outcome: Outcome, wasReady: Condition['status'] | undefined): OutcomeEvent | undefined {
   const { event, message } = verdictOf(outcome);
   if (event === undefined || (event === 'Recovered' && wasReady !== 'False')) return undefined;
@@ -166,7 +169,7 @@ export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'member
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
 }
 
-/** The redundancy to show when the replicas were not read: the earlier value, or `?/3` if a problem prevents reading them. */
+/** The value of the column REDUNDANCY when the replicas were not read: the earlier value, or `?/3` if a problem prevents reading them. */
 export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;
 }
@@ -239,7 +242,7 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
     }
     case 'Problem': {
       const verdict = needsYou(outcome.reason, outcome.reason, outcome.reason, outcome.message);
-      // The replicas were not read, and may be fine.
+      // After an internal error Ready is Unknown, not False: the replicas were not read, and may be fine.
       return outcome.reason === 'InternalError'
         ? { ...verdict, ready: { status: 'Unknown', reason: 'InternalError' } }
         : verdict;

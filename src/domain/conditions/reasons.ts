@@ -1,6 +1,6 @@
 /**
- * All reasons. Conditions, events, logs and metrics use only these; `conditions.ts` derives them from the plan's
- * outcome.
+ * Every reason that appears in conditions, events, logs and metrics, with its meaning. `conditions.ts` chooses the reasons for the result
+ * of a reconcile.
  */
 export const REASONS = {
   // Nothing is wrong, or nothing is known yet.

@@ -4,9 +4,9 @@ import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term, type TermHistory, type TermLsn } from '../term.ts';
 
-// Compares a replica's log with a timeline's known history ("One history" in docs/internals/histories.md). Two logs
-// differ at a position if different terms wrote it. The same term usually means the same bytes, and a fingerprint shows
-// when it does not. Equal LSNs alone prove nothing.
+// Compares a replica's WAL (its *log*) with a timeline's known history ("One history" in docs/internals/histories.md). Two logs differ at
+// an LSN if they were written there in different terms. WAL of the same term usually has the same bytes, and fingerprints reveal the
+// exceptions. Equal LSNs alone prove nothing.
 
 /** Describes the committed WAL of a timeline by its positions and terms. It does not contain the WAL itself. */
 export interface History {
@@ -15,8 +15,8 @@ export interface History {
   /** The furthest position that is known to be committed. */
   readonly endLsn: Lsn;
   /**
-   * `endLsn` was committed in this term or an earlier one. So the leader of every later term begins at `endLsn` or
-   * after it.
+   * The WAL up to `endLsn` was committed in this term or an earlier one. So a compute that is elected in any later term begins to write
+   * at `endLsn` or after it.
    */
   readonly term: Term;
   /** The last few terms that wrote this WAL. Empty if the history was stored by an earlier release of the operator. */
@@ -39,9 +39,8 @@ export type Log = Pick<
 
 export interface Relation {
   /**
-   * `Extension`: the log has all of the history. `Prefix`: the log has the beginning of the history, perhaps followed
-   * by WAL that was never committed and cannot win an election against the history. `Other`: the log contradicts the
-   * history.
+   * `Extension`: the log has all of the history. `Prefix`: the log has only the beginning of the history. Different WAL may follow, if it
+   * was never committed and is of an older term, so that it cannot win an election. `Other`: the log contradicts the history.
    */
   readonly kind: 'Prefix' | 'Extension' | 'Other';
   /** The log has the same WAL records as the history up to this LSN. */
@@ -80,8 +79,8 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * The point at which two committed logs diverge. `own` and `other` each give the term that wrote that log's next
- * record, and the end of that log's commits.
+ * The LSN at which two logs diverge, both with committed WAL after it. `own` and `other` describe the two logs: `term` wrote the log's
+ * first record after that LSN, and `lsn` is where the log's commits end.
  */
 export interface Fork {
   readonly lsn: Lsn;
@@ -111,8 +110,9 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Like {@link forkFrom}, but compares two logs, by all their terms. The fork has to show in both directions, because a
- * log that was made from remote storage lacks its earlier terms.
+ * Where two logs diverge, judged by their complete term histories. A difference counts only if {@link forkFrom} finds it whichever log is
+ * taken as the history. A replica that was rebuilt from remote storage lacks its earlier terms, and may seem to differ in one direction
+ * only.
  */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const differing = own.fingerprints?.find((each) => continuityOf(each, other.fingerprints) === 'No');
@@ -139,19 +139,19 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // Take the last term of the term history, even if it wrote none of this log: a replica that lags may have learned of
-  // the commit from a leader whose term begins after the replica's end.
+  // Take the last term of the term history, even if this log has no WAL of that term. A lagging replica may have learned its commit
+  // position from a compute whose term begins after the end of the replica's WAL.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
-  // An old replica still reports its old start after it has joined a compute that was elected on a rescue's seeds. The
-  // true start is then where its first term begins.
+  // After a rescue with seeds, the timeline's WAL begins later than before. An old replica that gets WAL from the new compute still reports
+  // its old start LSN. The true start is then the LSN at which the replica's first term begins.
   const startLsn = beginsLater(log, { startLsn: timelineStartLsn }) ? beginOf(log) : timelineStartLsn;
   const fingerprint = lastUpTo(endLsn, log.fingerprints);
   return { startLsn, endLsn, term, terms: writers.slice(-termCount), fingerprint };
 }
 
 /**
- * The log that the pageserver follows if logs contradict each other: the one whose WAL begins latest. Among logs with
- * the same beginning, the most advanced one by Raft's order wins.
+ * Of several logs that contradict each other, the log that the pageserver follows: the one whose WAL begins at the highest LSN. Among
+ * logs with the same beginning, the later last term wins, and then the longer WAL.
  */
 export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefined {
   const order = (a: Each, b: Each) =>
@@ -189,17 +189,17 @@ export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: Log): boolea
 }
 
 /**
- * The LSN at which the log's first term begins. `timelineStartLsn` cannot be used, because a replica that a compute has
- * refilled may report a later one.
+ * The LSN at which the log's first term begins. `timelineStartLsn` cannot be used for this: a replica that a compute has created again
+ * may report a later start than its peers.
  */
 function beginOf({ termHistory }: Log): Lsn {
   return termHistory?.[0]?.lsn ?? INVALID_LSN;
 }
 
 /**
- * The log's term history. A replica that was made from remote storage lacks its true one: `snapshot` attributes all its WAL to
- * the last term that wrote any of it. If the log looks like that, and a fence has raised its term since, its earlier terms are
- * taken from `history`.
+ * The log's term history, corrected for a replica that the command `snapshot` has rebuilt from remote storage. Remote storage has no term
+ * history, so `snapshot` attributes all WAL to the last term that wrote any of it. If the log looks like that, and a fence has raised its
+ * term since, its earlier terms are taken from `history`.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -222,8 +222,8 @@ function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, shared
 }
 
 /**
- * The first position before `endLsn` at which `own` names another leader than `terms` does. `terms` may lack the oldest
- * terms.
+ * The first LSN before `endLsn` at which the two term histories name different terms as the writer of the WAL. `terms` may lack its
+ * oldest entries.
  */
 function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | undefined {
   const [first] = terms;
@@ -232,8 +232,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // It is unknown which terms wrote the WAL before the first entry of `terms`, except that they are older than that entry. So
-  // only a term that is not older proves a fork there.
+  // `terms` does not say which terms wrote the WAL before its first entry, only that they are older than that entry's term. So in that
+  // range the logs are known to differ only if `own` has a term that is not older.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

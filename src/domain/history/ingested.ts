@@ -12,7 +12,7 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * The state of things when the operator found that no replica reaches the pageserver's position. It is kept as long as the
+   * A note from the moment at which the operator found that all replicas are behind the pageserver. The note is kept as long as the
    * rescue plan for that loss is stored.
    */
   readonly shortfall?: Shortfall | undefined;
@@ -23,11 +23,11 @@ export interface Ingested {
 export interface Shortfall {
   /** The pageserver's position when the operator found that no replica reaches it. */
   readonly lsn: Lsn;
-  /** Whether the pageserver has restarted since then, or lacks a commit that the rescue plan knew of. */
+  /** Whether the pageserver may have lost WAL that it had at `lsn`: it has restarted, or lacks a commit that the rescue plan knew of. */
   readonly mayHaveForgotten?: boolean | undefined;
-  /** Members that did not report their replica at that time. */
+  /** Members that did not report a replica when the operator found that all replicas are behind the pageserver. */
   readonly absent: readonly SafekeeperId[];
-  /** The replica from which the rescue plan lets the pageserver read WAL, and where its WAL ended at that time. */
+  /** The rescue plan's source (the replica whose WAL the pageserver is to read), and the end of its WAL when the plan was made. */
   readonly source?: { readonly id: SafekeeperId; readonly lsn: Lsn } | undefined;
 }
 
@@ -37,8 +37,8 @@ export interface BranchPoint {
 }
 
 /**
- * Whether the pageserver has read WAL from this log since the operator found that no replica reached it. A pageserver
- * accepts only WAL that continues its own.
+ * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the log
+ * has the pageserver's history, because a pageserver accepts only WAL that continues its own.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

@@ -41,13 +41,13 @@ export interface Baseline extends History {
    */
   readonly replacedBytes?: bigint | undefined;
   /**
-   * The last known commit of a history that was replaced. Cleared once today's history has filled that segment, and so
-   * overwrites the old segment in remote storage.
+   * The LSN of the last known commit of an earlier history, which today's history has replaced. Remote storage may still have segments of
+   * that earlier history. Cleared once today's history has filled the segment with that LSN, whose upload overwrites the old one.
    */
   readonly replacedEndLsn?: Lsn | undefined;
   /**
-   * The rival histories, while two different committed histories follow `endLsn`. Each entry has a history's first term after
-   * `endLsn`, and the end of its commits.
+   * Set while two different histories have commits after `endLsn`. There is one entry for each history: `term` is its first term after
+   * `endLsn`, and `lsn` is where its commits end.
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
@@ -56,15 +56,15 @@ export interface Baseline extends History {
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
-   * The term of the compute that the last rescue took over. A disk from before the rescue is not another history if
-   * this term wrote it last, because the compute has sent the same bytes again.
+   * The term of the compute that kept running through the last rescue, and has sent its WAL to the new replicas again. An old replica
+   * whose last WAL is of this term has the same bytes, so it does not count as another history.
    */
   readonly resumedTerm?: Term | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
   readonly owedLsn?: Lsn | undefined;
   /**
-   * The range of the replaced or contested commits. It accompanies `replacedBytes` or `conflict`, so that a plan can say when the
-   * lost commits were made.
+   * Which commits are lost or in doubt. It is set together with `replacedBytes` or `conflict`, so that a rescue plan can say when those
+   * commits were made.
    */
   readonly replacedSpan?: ReplacedSpan | undefined;
 }
@@ -103,14 +103,14 @@ export function followPageserver(
     log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  // A log that begins later does not count if the pageserver has other WAL: after a crash, the pageserver may have
-  // returned to the earlier history.
+  // A log that begins after the baseline's start usually means that the timeline has begun again. Ignore such a log if the pageserver is
+  // known to have different WAL: after a crash, the pageserver may have returned to the earlier history.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
-  // If the new log ends before the baseline's start, the WAL in between counts as replaced too, as far as the
-  // pageserver has lost it.
+  // The new log may end even before the baseline's start LSN. The WAL between the two then counts as replaced too, except for the part that
+  // the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
@@ -118,9 +118,10 @@ export function followPageserver(
 }
 
 /**
- * Whether the pageserver follows the baseline and not this log: a log of the baseline has the pageserver's last commit, which
- * lies after the point where the two diverge. Both logs can have that commit, if a compute was elected again on an old disk and
- * has sent its WAL a second time. Then the later term wins, because the compute can go on only in that term.
+ * Whether `log` contradicts the baseline and can be ignored, because the pageserver follows the baseline. The proof is a replica that
+ * agrees with the baseline and has the pageserver's last commit, after the LSN at which `log` diverges. `log` can have that commit too,
+ * if a compute was elected again on an old disk and has sent its WAL a second time. Then the log with the later term wins, because the
+ * compute can go on only in that term.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -133,8 +134,9 @@ function isSuperseded(
 }
 
 /**
- * Adds a loss to the baseline that happened before the operator first stored a baseline. If the timeline had begun again by then,
- * only an old disk shows the commits that were replaced. That disk must not be repaired as if it merely lagged.
+ * Notes in the baseline that commits were lost before the operator first saw the timeline. A compute may have begun the timeline again on
+ * empty replicas by then, and only an old disk still has the lost commits. Without this note, that disk would be repaired as if it merely
+ * lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -149,9 +151,10 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
 }
 
 /**
- * Extends the baseline to the pageserver's position, if a compute from before the loss shows which terms wrote that
- * WAL. Such a compute writes its term history into every replica that it reaches, so the last term there begins after
- * the end of all replicas. The term of a compute that was elected on these replicas would begin within their WAL.
+ * Extends the baseline to the pageserver's position when all replicas are behind it. That needs the terms of the missing WAL, which a
+ * compute that has been running since before the loss provides: it writes its term history into every replica that it reaches. Such a
+ * compute is recognized by its term, which begins after the end of all replicas. The term of a compute that was started after the loss
+ * would begin within the replicas' WAL.
  */
 export function extendByCompute(
   known: Baseline | undefined,
@@ -200,7 +203,7 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   const logs = answersOf(observation).flatMap(({ status }) =>
     relate(baseline, status).kind === 'Other' ? [] : status,
   );
-  // A safekeeper forgets its last commit position in a restart, so all WAL of the most advanced log counts.
+  // Count all WAL of the most advanced replica, and not only its commits: a safekeeper that restarts forgets its last commit position.
   const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>
@@ -216,14 +219,14 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 }
 
 /**
- * Updates `replacedEndLsn` in the next baseline. A person's decision does not clear it, because the replaced history's
- * segments stay in remote storage.
+ * Updates `replacedEndLsn`, which says up to where remote storage may have WAL of a history that was given up. The field stays set after
+ * a person has accepted the loss, because the old segments stay in remote storage.
  */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // A person's decision matters here only if the WAL that it gives up includes the end of a segment, because only whole segments
-  // are uploaded. Distrusting remote storage without need would keep a later rescue from using the WAL there.
+  // A person may have given up WAL. That makes remote storage untrustworthy only if this WAL includes the end of a segment, because only
+  // whole segments are uploaded. Distrusting remote storage without need would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -236,8 +239,8 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * Updates `replacedSpan` in the next baseline. The span keeps its first value until a person has decided on the
- * history.
+ * Updates `replacedSpan`, the range of commits that are lost or in doubt. Once set, the range does not change until a person has decided
+ * which history goes on.
  */
 export function withReplacedSpan(before: Baseline | undefined, next: Baseline): Baseline {
   if (next.replacedBytes === undefined && next.conflict === undefined)
@@ -252,8 +255,8 @@ export function withReplacedSpan(before: Baseline | undefined, next: Baseline): 
 }
 
 /**
- * Wall time at which the baseline's highest commit was first read. Only a fingerprint at that LSN has this time, so
- * without one the time of the last read is used.
+ * Wall time at which the operator first saw the baseline's highest commit. That time is stored only in a fingerprint that ends at this
+ * commit. Without such a fingerprint, the time of the last read is returned.
  */
 export function lastCommitSeenMs({ fingerprint, endLsn, readAtMs }: Baseline): number {
   return fingerprint?.lsn === endLsn ? fingerprint.readAtMs : readAtMs;

@@ -2,8 +2,8 @@ import { INVALID_LSN, type Lsn, minLsn } from '../lsn.ts';
 import type { TermHistory } from '../term.ts';
 
 /**
- * The LSN up to which two logs were written by the same leaders, and so must have the same bytes. Both logs must reach
- * `endLsn`. 0 when they have no term in common.
+ * The LSN up to which two logs were written in the same terms, and so must have the same bytes; 0 if they have no term in common. Both
+ * logs must reach `endLsn`.
  */
 export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Lsn {
   const differing = one.findIndex(({ term, lsn }, index) => other[index]?.term !== term || other[index].lsn !== lsn);
@@ -12,7 +12,7 @@ export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Ls
   return [one, other].map((history) => history[sharedCount]?.lsn ?? endLsn).reduce(minLsn, endLsn);
 }
 
-/** WAL up to `flushLsn`, and the leaders that wrote it. */
+/** A replica's WAL up to `flushLsn`, and the terms that wrote it. */
 export interface WrittenLog {
   readonly termHistory: TermHistory;
   readonly flushLsn: Lsn;

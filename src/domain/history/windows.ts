@@ -46,13 +46,13 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   if (!holders.some((each) => hasChanged(known, each) || (isWritten && baseline?.fingerprint === undefined))) return [];
   const endLsn = baseline?.endLsn ?? INVALID_LSN;
   const highestLsn = holders.map(({ status }) => committedEnd(status)).reduce(maxLsn);
-  // The new window must end within the WAL of two replicas. If only one replica had it, damage on that replica would go
-  // unnoticed.
+  // The range of the next fingerprint must end within the WAL of at least two replicas, so that their digests can be compared. Otherwise
+  // damage on a single replica would go unnoticed.
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that was unreachable may end before the baseline's window, and still have commits of another history. So
-  // it is compared at its own last commit.
+  // A replica that was unreachable may have commits of another history, but end before the range of the baseline's fingerprint. To find
+  // that out, the WAL before that replica's own last commit is hashed too.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
@@ -67,7 +67,7 @@ export function hasWindow(status: ReplicaStatus, { fromLsn, lsn: endLsn }: WalWi
   return hasWal(status) && status.timelineStartLsn <= fromLsn && endLsn <= status.flushLsn;
 }
 
-/** The windows in which a replica has other bytes than the baseline or a peer, though the same term wrote them. */
+/** The replica's fingerprints that differ from the baseline's or a peer's, although the WAL in their range was written in the same term. */
 export function disputedWindows(baseline: Baseline | undefined, { status }: Holder, all: readonly Holder[]) {
   return (status.fingerprints ?? []).filter((own) => {
     const writer = writerOf(status, own.lsn);
@@ -81,9 +81,10 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether a replica's differing bytes count as damage, and not as a second history. This is asked when the WAL's checksums cannot
- * be read. The bytes count as damage if two other replicas agree with each other, and this replica had commits of that term at an
- * earlier read. A second history in one term could only arise if a majority had lost its votes.
+ * Whether a replica whose WAL differs from its peers' is damaged, and does not have a second history. This test is used when the
+ * checksums of its WAL records cannot be read. The replica counts as damaged if two other replicas agree with each other, and it already
+ * had commits of the same term at an earlier read. A second history within one term could only arise if a majority had forgotten their
+ * votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -109,7 +110,7 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
     : before.flushLsn !== status.flushLsn;
 }
 
-/** Whether the replica was sound at its last read, and had commits of the term that wrote the WAL before `position`. */
+/** Whether the last read of the replica showed it not hollow, and already with commits of the term that wrote the WAL at `position`. */
 function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
   const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];
   if (before === undefined || before.isHollow === true || writer === undefined) return false;
@@ -121,8 +122,8 @@ function writerOf({ termHistory = [] }: ReplicaStatus, position: Lsn) {
 }
 
 /**
- * The window that ends at `endLsn`. It begins no earlier than the replicas do, because a safekeeper hashes nothing
- * before the start of its timeline.
+ * The range of WAL to hash for a fingerprint that ends at `endLsn`. The range does not begin before any replica's start LSN, because a
+ * safekeeper hashes nothing before that LSN.
  */
 function windowBefore(endLsn: Lsn, holders: readonly Holder[]): WalWindow | undefined {
   const starts = holders.map(({ status }) => status.timelineStartLsn).filter((start) => start < endLsn);

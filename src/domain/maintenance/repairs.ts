@@ -50,8 +50,8 @@ export function findRepairs(
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
-  // If two safekeepers have bad replicas of different timelines, neither may stop until the other is repaired. To break that
-  // deadlock, one restart may pause commits.
+  // If two safekeepers have bad replicas of different timelines, each is needed for the quorum of the other's timeline, so neither could
+  // ever be restarted. To break that deadlock, one restart is allowed although it pauses commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
@@ -82,8 +82,8 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether `id` is the only member that commits cannot count on (see `soundMembers`). The timeline may need it even so,
- * for example if it has only two members. Waiting would not help then, so the repair may go ahead.
+ * Whether `id` awaits a repair, and all other members are intact and keep up with the compute. The timeline may need `id` even so, for
+ * example if it has only two members. Waiting would never change that, so the repair may go ahead.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -95,9 +95,9 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's rescue cannot go on unless `id` is restarted. That is so in two cases. First, the rescue has given up
- * another member, so no spare member can keep commits going during the restart. Second, the restart creates a seed (a new replica
- * without WAL), which never replaces later WAL.
+ * Whether the timeline's rescue needs a restart of `id`, and waiting for a spare member would be pointless. There are two cases. In the
+ * first, the rescue has given up another member, so no spare member will come. In the second, the restart creates a seed (a new replica
+ * without WAL), which cannot lose anything because it never replaces later WAL.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
@@ -198,8 +198,8 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. While the storm brake is on, a timeline reports `ReplicaSealed`
- * only if a compute is waiting on its last replica.
+ * Whether the repair would replace a sealed replica. Such a repair is allowed even under the storm brake, because a timeline then reports
+ * `ReplicaSealed` only if a running compute is waiting with a single replica left.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
@@ -210,9 +210,9 @@ function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
 }
 
 /**
- * Whether commits would only pause, and none could be lost, while a sound member is away. A sealed or corrupt replica
- * does not vote, and a damaged one votes with its true position. But a hollow one could elect a leader that lacks
- * commits.
+ * Whether stopping an intact member would only pause commits, and could not lose any. That depends on the bad replicas. A sealed or
+ * corrupt replica does not vote, and a damaged replica knows where its WAL really ends, so these are harmless. A hollow replica is not:
+ * its vote could elect a compute that lacks commits.
  */
 function mayPause(
   { verdict, isStale }: JudgedTimeline,

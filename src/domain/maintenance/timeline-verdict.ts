@@ -6,7 +6,7 @@ import type { Seed } from '../rescue/seed.ts';
 
 type Ids = readonly SafekeeperId[];
 
-/** The result of a timeline's last reconcile, without texts and positions. */
+/** The *verdict* on a timeline: a summary of its last reconcile, without messages and LSNs. */
 export interface TimelineVerdict {
   readonly conditions: readonly Omit<Condition, 'message'>[];
   /** The members: one set, or two in a joint configuration. Empty while the members are not known. */
@@ -20,8 +20,8 @@ export interface TimelineVerdict {
   readonly witnesses: Ids;
   readonly serving: Ids;
   /**
-   * `having`: safekeepers that reported a replica. `unanswered`: those that gave no usable response. Later scans
-   * compare the safekeepers' lists of timelines with these two fields, to notice when the verdict is out of date.
+   * `having`: safekeepers that reported a replica. `unanswered`: safekeepers that gave no usable response. Later scans compare the
+   * safekeepers' lists of timelines with these two fields, to notice when the timeline has to be read again.
    */
   readonly having: Ids;
   readonly unanswered: Ids;
@@ -48,11 +48,11 @@ export interface TimelineVerdict {
    * respond.
    */
   readonly bad?: SafekeeperId | undefined;
-  /** The id of the proposal by which a person has accepted that the repair may lose commits. */
+  /** Set if a person has accepted that the repair may lose commits: the id of that decision, which is passed on to `restore`. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of the person's decision that is being carried out. It stays set while the member concerned is unreachable.
-   * The roster, which instructs `restore`, must not name any other decision.
+   * The id of a person's decision to accept lost commits, while that decision is being carried out. It stays set while the member to be
+   * repaired is unreachable. The roster, which instructs `restore`, must not name any other decision.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -60,18 +60,16 @@ export interface TimelineVerdict {
    * replica from a peer.
    */
   readonly seed?: Seed | undefined;
-  /** The members that have not got `seed` yet. Set only if they may get it in any order. */
+  /** The members on which the rescue has yet to create a seed. Set only if the order of these members does not matter. */
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
-  /**
-   * The id of the rescue that gave up the WAL at this timeline's branch point, if the timeline is such a branch.
-   */
+  /** Set if this timeline branches off WAL that a rescue of its ancestor has given up: the id of that rescue. */
   readonly lostWith?: string | undefined;
   /** The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
-  /** The members with the WAL that a rescue would keep, or else the most advanced members. Their replicas may be hollow. */
+  /** The members that have the WAL which a rescue would keep. If it would keep none, the most advanced members. They may be hollow. */
   readonly survivors?: readonly number[] | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
@@ -94,21 +92,21 @@ export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids
 export interface JudgedTimeline {
   readonly name: { readonly key: string };
   readonly verdict: TimelineVerdict | undefined;
-  /** Whether something has happened since the verdict, which may therefore be out of date. */
+  /** Whether something has happened since the timeline's last reconcile, so that `verdict` may be out of date. */
   readonly isStale: boolean;
   /** Whether the safekeeper is a member, or may be. */
   involves(id: SafekeeperId): boolean;
 }
 
-/** Whether the loss of one more sound member would stop commits. */
+/** Whether commits would stop if the timeline lost one more of the members that are intact and keep up with the compute. */
 export function hasNoneToSpare(verdict: TimelineVerdict, isUp: (id: SafekeeperId) => boolean): boolean {
   const soundCount = soundMembers(verdict).filter(isUp).length;
   return !verdict.isObsolete && soundCount < verdict.memberCount && soundCount <= quorumSize(verdict.memberCount);
 }
 
 /**
- * Whether the timeline needs the safekeeper now, or might need it. `isUp` says that a safekeeper responded to the last
- * scan, and is not about to stop. Both `status.maintenance` and the planning of repairs decide by this function.
+ * Whether the timeline needs the safekeeper for its quorum now, or might need it. `isUp` tells whether a safekeeper responded to the last
+ * scan and is not about to stop. Both `status.maintenance` and the planning of repairs use this function.
  */
 export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
   const { verdict } = record;

@@ -7,7 +7,7 @@ import type { Planned } from '../recovery/recovery-plan.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { MemberFacts } from '../replicas/timeline-facts.ts';
 
-// Timelines that safekeepers lack although nothing was lost: new ones, deleted ones and wrong ids.
+// Recognizes cases in which safekeepers lack a timeline although nothing was lost: it is new, it was deleted, or its id is mistyped.
 
 type Blocked = Extract<Plan, { kind: 'Blocked' }>;
 
@@ -72,7 +72,7 @@ export function isDisappearing(
   return !isWarned && nowMs - sinceMs < gracePeriodMs;
 }
 
-/** What is known of where a timeline exists, apart from the reads of its replicas. */
+/** What the storage controller, the safekeepers' lists and Kubernetes show about whether a timeline exists. */
 export interface Whereabouts {
   /** Whether the storage controller lists the timeline. */
   readonly isNamed: boolean;
@@ -104,8 +104,8 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline. It is needed because the storage controller lists only the timelines that
-   * it manages: a timeline that is missing from its lists is not necessarily deleted.
+   * A safekeeper that still has the timeline. The storage controller's list of timelines is not enough to prove a deletion, because the
+   * controller lists only the timelines that it manages.
    */
   readonly holder: SafekeeperId | undefined;
   /** The storage controller's responses from before this time do not count. */

@@ -10,8 +10,8 @@ import type { Replica } from '../replicas/replica-state.ts';
 // docs/internals/recovery.md).
 
 /**
- * Safekeepers whose response "deleted" counts, whether they give it now or gave it before. It does not count if the
- * timeline has moved away from that safekeeper, or if the safekeeper has the timeline again.
+ * The safekeepers that report the timeline as deleted, now or at an earlier read. A safekeeper is left out if the timeline has merely
+ * moved away from it, or if it has the timeline again.
  */
 export function deletersOf(
   remembered: readonly SafekeeperId[],
@@ -74,13 +74,13 @@ export function withTombstones(
   // While no replica responds, the last configuration that was seen names the members.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
-  // A member may respond "deleted" merely because it was once excluded. That is assumed only if no other member responds
-  // "deleted". At the first read of a timeline this cannot be judged, because its earlier members are unknown.
+  // A member may respond "deleted" merely because an earlier migration excluded it. That explanation is accepted only if no other member
+  // responds "deleted". It is not accepted at the first read of a timeline, when the earlier members are unknown.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
-  // The replicas may have gone back to a configuration from before the exclusion, so the generation that was seen before counts too. A
-  // rescue forgets that generation.
+  // An exclusion is possible only if the members have ever changed, which a generation above 1 shows. The baseline's generation counts too,
+  // because the replicas may have been rolled back. A rescue resets the baseline's generation, so after a rescue a change is assumed.
   const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
     hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);

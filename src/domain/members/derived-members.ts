@@ -45,8 +45,8 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 }
 
 /**
- * Looks for evidence that the declared members are out of date: another safekeeper takes part in the timeline, or may.
- * A replica that was merely left over from a move is no such evidence, because it has no WAL that the members lack.
+ * Looks for evidence that `spec.members` is out of date, because a safekeeper outside that list takes part in the timeline, or may do so.
+ * A replica that was merely left over when the timeline moved is no such evidence, because it has no WAL that the members lack.
  */
 function contradiction(
   declared: readonly SafekeeperId[],
@@ -109,8 +109,8 @@ function fromCompute(
 }
 
 /**
- * Derives the members from the last time that all of them had the timeline. That set stays valid when the cluster
- * grows, unless another safekeeper has the timeline.
+ * Takes the members that the timeline had when it last had all its replicas. They stay valid when safekeepers are added to the cluster,
+ * unless a safekeeper outside that set has the timeline.
  */
 function fromMemory(
   { lastWhole = [], unlisted = [], cluster, replacements }: MemberSources,

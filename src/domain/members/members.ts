@@ -22,13 +22,13 @@ export interface MemberSources {
    * used even though replicas respond.
    */
   readonly isReseeded?: boolean;
-  /** The last finished configuration, if a rescue has asked the storage controller for it. It counts only while `isReseeded`. */
+  /** The members as the storage controller stores them, if a rescue has asked for them. They are used only while `isReseeded` is set. */
   readonly placement?: Placement | undefined;
   /** Whether a person has given the safekeeper up in `spec.replace`. A rescue does not wait for such a former member. */
   readonly isReplaced?: (id: SafekeeperId) => boolean;
   /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
   readonly lastWhole?: readonly SafekeeperId[];
-  /** Safekeepers that list the timeline, or have had it since it was last complete. */
+  /** Safekeepers that list the timeline, or have had it at any time since it last had all its replicas. */
   readonly listedBy?: readonly SafekeeperId[];
   /** Safekeepers that have not listed their timelines yet. Each may have this one. */
   readonly unlisted?: readonly SafekeeperId[];
@@ -40,9 +40,7 @@ export interface MemberSources {
   readonly hasMoved?: boolean;
   /** Safekeepers that have responded "deleted", which they forget when they restart. */
   readonly deletedOn?: readonly SafekeeperId[];
-  /**
-   * Whether one or two safekeepers may be taken for the whole cluster. False while peers are still being discovered.
-   */
+  /** Whether a cluster of only one or two safekeepers may be assumed to be complete. False while peers are still being discovered. */
   readonly allowsSmallCluster?: boolean;
 }
 
@@ -71,13 +69,13 @@ export type MemberResolution =
   | { readonly kind: 'Members'; readonly members: Members }
   /** Replicas have different generations, perhaps because a configuration change is under way. */
   | { readonly kind: 'GenerationsDiffer'; readonly members: Members; readonly message: string }
-  /** The members are probably these. That is enough to report a healthy timeline, but not to restore a replica. */
+  /** The members are likely, but not certain. That is enough to report a healthy timeline, but not to restore a replica. */
   | { readonly kind: 'MembersUnsure'; readonly members: Members; readonly message: string }
   | { readonly kind: 'GenerationConflict'; readonly message: string }
   | {
       readonly kind: 'MembersUnknown';
       readonly message: string;
       readonly remedy?: Remedy;
-      /** A safekeeper without a compute that is not named as a member, but has later WAL than all named members. */
+      /** A safekeeper outside `spec.members` that has later WAL than all members, and to which no compute is connected. */
       readonly ahead?: SafekeeperId | undefined;
     };

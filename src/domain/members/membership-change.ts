@@ -51,13 +51,13 @@ export function outdatedMembers(
 }
 
 /**
- * The configuration that the operator should now send to members that have not received it within the grace period. The
- * operator does that only in the mode `Automatic`. A configuration is valid even if only one member has it, because the
- * storage controller stores each one before it tells any safekeeper.
+ * The membership configuration that the operator should now send to members that have lacked it for the whole grace period. The operator
+ * does that only in the mode `Automatic`. A configuration is valid even if only one member has it, because the storage controller stores
+ * each configuration before it tells any safekeeper.
  *
- * Sending it matters in two cases. If the other members that had a final configuration have lost their disks, no commit
- * succeeds until it is sent. And the storage controller continues an interrupted change only when all members have the
- * joint configuration.
+ * Sending it matters in two cases. First, the members that received a final configuration may lose their disks, and then no commit
+ * succeeds until the remaining members have it. Second, the storage controller continues an interrupted migration only when all members
+ * have the joint configuration.
  */
 export function dueDelivery(
   input: PlanInput,
@@ -131,8 +131,8 @@ function unfinished(input: PlanInput, members: Members, message: string): Plan {
 }
 
 /**
- * Marks the replicas of new members that lack the timeline as awaited. The timeline has not arrived there yet, so those
- * members have not lost it.
+ * Sets `isAwaited` for each member that a migration is adding and that lacks the timeline. Such a member has not lost its replica: the
+ * timeline has not arrived there yet.
  */
 export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]): readonly Replica[] {
   const [current = [], added = []] = sets;

@@ -33,9 +33,8 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that this change removes from the timeline. They should be reachable during the change. Otherwise the
-   * storage controller deletes their replicas later, which also deletes the timeline's WAL in remote storage, although
-   * the members still need it.
+   * Safekeepers that this change removes from the timeline. They should be reachable during the change. Otherwise the storage controller
+   * later sends them a deletion of the timeline. That also deletes the timeline's WAL in remote storage, which the members still need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
   /** The safekeepers of `givenUpBy` that do not respond now, but may return. */
@@ -91,18 +90,18 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const successor = replacements.get(leaving);
     if (successor !== undefined && next.includes(successor)) {
       const empty = added.filter((id) => !input.isUntouched(id));
-      // Abort the change, so that the old members can go on alone, and their lost replicas can be restored. After that
-      // the migration begins again.
+      // Too few of the new members are intact for a recovery. Abort the migration, so that only the old members count, and their lost
+      // replicas can be restored. After that the migration begins again.
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
-    // Abort the change. If the storage controller has already committed it, but told no safekeeper yet, the controller
-    // finishes the change instead.
+    // The spec no longer asks for this migration, so abort it if the operator began it. If the storage controller has already committed the
+    // migration without telling any safekeeper, the request to abort makes the controller finish it instead.
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
-  // Repeat the migration request until the storage controller confirms it. Any of the safekeepers in `moved` may still
-  // have its replica.
+  // The safekeepers have the final configuration, but the storage controller has not confirmed it, so repeat the request. The safekeepers
+  // in `moved` have left the timeline, and any of them may still have its old replica.
   if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
   for (const [leaving, successor] of replacements) {
     if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;
@@ -116,8 +115,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
 }
 
 /**
- * Members of `target` whose WAL has to grow before the storage controller can finish, because the controller waits until a
- * majority has the most advanced log. Empty while a compute is connected, because that compute sends them the missing WAL.
+ * The new members whose WAL has to grow before a migration can finish. The storage controller waits until a majority of the new members
+ * is as advanced as the best replica. Empty while a compute is connected, because that compute sends them the missing WAL.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

@@ -8,8 +8,8 @@ import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
 import { RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
-// "No resurrection" in docs/internals/recovery.md: a storage controller, where there is one, decides whether a replica is
-// missing.
+// If there is a storage controller, it decides whether a missing replica should exist at all. That keeps the operator from restoring a
+// deleted or moved timeline ("No resurrection" in docs/internals/recovery.md).
 
 /**
  * Plans to ask the storage controller whether the lost replica should exist. This comes after all other checks, because each
@@ -63,8 +63,9 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 }
 
 /**
- * Whether the timeline has moved away from safekeeper `id` since its replica got the generation `own` ("Old disks" in
- * docs/internals/recovery.md). If `own` is unknown, true means only that it may have moved.
+ * Whether a migration has moved the timeline away from safekeeper `id`, so that its replica is a leftover ("Old disks" in
+ * docs/internals/recovery.md). `own` is the generation of that replica. If `own` is unknown, true means only that the timeline may have
+ * moved.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);
@@ -100,7 +101,7 @@ function objectionByPlacement(
   );
 }
 
-/** The cause if the safekeepers have an older configuration than the storage controller. */
+/** The details for the advice when the storage controller has a newer membership configuration than any safekeeper. */
 function unknownChange(replicas: readonly Replica[], { generation, members, newMembers }: Placement): HandCause {
   const holder = replicas.find((replica) => isWitness(replica) && members.includes(replica.id))?.id;
   const finished = newMembers !== undefined || holder === undefined ? undefined : { generation, holder };

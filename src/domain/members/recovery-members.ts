@@ -37,8 +37,9 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The storage controller's members, if a rescue has to create all replicas anew, and no replica has the controller's configuration. Old
- * disks and the operator's memory may then name the members from before a migration. Undefined while a former member may have a replica.
+ * The members according to the storage controller, for a rescue that creates all replicas anew. They are needed if no replica has the
+ * controller's configuration, because old disks and the operator's stored facts may then name the members from before a migration.
+ * Undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
   observation: Observation,

@@ -51,8 +51,8 @@ export function findTakenPlace(
 }
 
 /**
- * Puts each successor in the place of the safekeeper that it replaces, in all evidence for the members. Returns a message instead
- * if that would leave the timeline with fewer members.
+ * Replaces each safekeeper of `spec.replace` by its successor, in all lists from which the members are derived. Returns an error message
+ * instead if that would leave the timeline with fewer members.
  */
 export function replaceMembers<Some extends Sources>(
   observation: Observation,
@@ -84,8 +84,8 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
     }
   }
-  // A safekeeper in `spec.replace` that still runs stays a member, even if other entries of `spec.replace` have taken
-  // effect.
+  // A safekeeper that is named in `spec.replace`, but still runs, stays a member. That holds even if other members of the timeline have
+  // been replaced already.
   const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
   const replace = (ids: readonly SafekeeperId[]) => [
     ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),

@@ -3,8 +3,8 @@ import type { SafekeeperId } from '../ids.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
 import type { Alternative } from './way.ts';
 
-// For each cause of trouble, the manual work that removes it: on a disk, on an object or in Neon. timeline-steps.ts
-// decides whether that work is the next step: in a pod, for example, a restart takes the place of work on the disk.
+// For each cause of a timeline's problem, the manual work that removes it: on a disk, on a Kubernetes object or in Neon. timeline-steps.ts
+// decides whether to advise that work. For a safekeeper in a pod, for example, it advises a restart instead of work on the disk.
 
 type Ids = readonly SafekeeperId[];
 
@@ -16,7 +16,7 @@ interface Causes {
     readonly members: Ids | undefined;
     readonly origin: keyof typeof NOTES_ON_ORIGIN | undefined;
   };
-  /** `restore` has too few witnesses for a copy, and commits may need the damaged replica. */
+  /** A damaged replica cannot be repaired yet, because too few other members are intact and reachable. Commits may need it meanwhile. */
   RepairLacksWitnesses: { readonly id: SafekeeperId };
   CopyNotLoaded: { readonly id: SafekeeperId };
   Sealed: { readonly id: SafekeeperId };
@@ -25,14 +25,15 @@ interface Causes {
   ChangeUnfinished: { readonly target: Ids | undefined };
   ChangeMissed: { readonly knownBy: Ids };
   /**
-   * Only the storage controller knows of a change. `finished` is set if the controller has completed that change. It
-   * then does not repeat it, even if all disks that knew of it were rolled back.
+   * The storage controller has changed the members, but no safekeeper has the new configuration. `finished` is set if the controller
+   * regards that migration as complete. The controller then does not repeat it, even if the safekeepers have forgotten it because their
+   * disks were rolled back.
    */
   ChangeUnknown: {
     readonly target: Ids;
     readonly finished: { readonly generation: number; readonly holder: SafekeeperId } | undefined;
   };
-  /** The storage controller has other members than `declaredIn` names. */
+  /** The storage controller names other members than the user did, in the field or flag `declaredIn`. */
   MembersDiffer: { readonly declaredIn: string; readonly members: Ids };
   /** The storage controller has other members than the timeline's configuration. */
   ConfigurationDiffers: object;

@@ -9,18 +9,18 @@ import { type Alternative, isAlternative, marked, type Way } from './way.ts';
 
 // The table that says what a person should do about a cluster: the cluster's message, the plugin and the status page all use it.
 
-/** Advice that a status has stored, such as the result of timeline-steps.ts. */
+/** Advice that is taken word for word from a stored status, such as the advice in the status of a SafekeeperTimeline. */
 export interface Quote {
   readonly text: string;
   readonly command?: string | undefined;
   readonly alternative?: (Alternative & Pick<Quote, 'command'>) | undefined;
 }
 
-/** The details that the advice needs, for each kind of cause. `who` names timelines. */
+/** The details that the advice needs, for each kind of cause. A field `who` has the words by which the advice names the timelines. */
 interface Causes {
   /**
-   * `webhook` is the configuration that may hold pods and drains back. `retry` is an annotation that makes workloads try again to
-   * create their pods.
+   * No operator runs. `webhook` names its webhook configuration, which may block new pods and drains meanwhile. `retry` is an annotation
+   * that makes StatefulSets and ReplicaSets try again to create their pods.
    */
   NoOperator: {
     readonly webhook: string | undefined;
@@ -28,7 +28,7 @@ interface Causes {
   };
   NoAccess: { readonly problem: AccessCause };
   NoPods: { readonly wereSeen: boolean };
-  /** The obstacle to a rescue that is under way, and that has all the safekeepers that it needs. */
+  /** A rescue is under way and has all the safekeepers that it needs, but something else stops it. */
   RescueStalled: Quote;
   NodeDown: { readonly outage: NodeOutage };
   /** `pods` is empty unless the pod of every safekeeper in `ids` is known. */
@@ -44,7 +44,10 @@ interface Causes {
   DisksLost: { readonly isRescuable: boolean };
   /** The obstacle to a rescue that has not begun. */
   RescueRefused: Quote;
-  /** `isDiskExpected`: one of `gone` may come back with its volume, because its node reboots or its pod can move. */
+  /**
+   * `gone` are the safekeepers that the rescue would give up. `isDiskExpected` means that one of them may still come back with its
+   * volume, because its node reboots or its pod can move.
+   */
   RescueNeedsConsent: {
     readonly text: string;
     readonly gone: readonly number[];
@@ -76,7 +79,7 @@ interface Causes {
   ComputesNeedList: { readonly count: number };
   Notice: Quote & { readonly reason: string };
   Unprotected: object;
-  /** Commits have stopped, or may have. */
+  /** Commits have stopped or may have stopped. This cause gives a step only if no other cause explains that. */
   Unexplained: object;
 }
 
@@ -87,7 +90,7 @@ export type Cause<About = never> = {
   [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
 }[CauseKind];
 
-/** A step whose command is either an action, or a command line that was taken from a stored status. */
+/** A step that may have a finished command line, taken from a stored status, in place of an `Action`. */
 type Quoting<Base> = Base & Pick<Quote, 'command'>;
 export type Step<About, Base = Advice> = Quoting<Base> & { readonly about?: About | undefined };
 
@@ -109,8 +112,8 @@ function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
 }
 
 /**
- * One row for each kind of cause, in the order in which the steps are shown: first steps that bring a disk back, then steps that
- * go on without that disk, then all others. A row that gives something up returns an {@link Alternative}.
+ * For each kind of cause, the function (a *row*) that returns its steps. The steps are shown in the order of the rows: first steps that
+ * bring a disk back, then steps that go on without that disk, then all others. A step that gives something up is an {@link Alternative}.
  */
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   NoOperator: ({ webhook, retry }) => {
@@ -142,7 +145,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: { kind: 'ListRefusals' },
     },
   ],
-  // A person has decided to go on without the lost disks, so bringing them back no longer comes first.
+  // This step comes before the steps that bring disks back, because a person has already decided to go on without the lost disks.
   RescueStalled: quote,
   NodeDown: ({ outage }, all) =>
     waysOutOf(
@@ -245,7 +248,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected using that value`,
     },
   ],
-  // The step for a stalled cluster may quote the same condition.
+  // Leave this step out if the step for `ClusterStalled` is about the same condition.
   Notice: (cause, all) =>
     all.some((each) => each.kind === 'ClusterStalled' && each.reason === cause.reason) ? [] : quote(cause),
   Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],
@@ -297,7 +300,7 @@ function has(all: readonly Cause<unknown>[], ...kinds: readonly CauseKind[]): bo
   return all.some(({ kind }) => kinds.includes(kind));
 }
 
-/** Whether another row says which safekeeper to bring back. */
+/** Whether one of the causes already has a step that says which safekeeper to bring back. */
 function namesAbsentee(all: readonly Cause<unknown>[]): boolean {
   return has(all, 'Unreachable', 'Unlisted') || all.some(needsNodeBack);
 }

@@ -14,13 +14,16 @@ export interface LateRescue {
   /** Why the operator does not restart the pod that the rescue waits for. */
   readonly obstacle: Refusal | undefined;
   readonly deadlock: Deadlock | undefined;
-  /** The name of that pod. */
+  /** The name of the pod whose restart the rescue waits for. */
   readonly pod?: string | undefined;
-  /** Why `restore` has not repaired the timeline at that pod's last restart. */
+  /** Why `restore` has not repaired the timeline at the last restart of `pod`. */
   readonly failure?: { readonly reason: string; readonly message: string } | undefined;
 }
 
-/** The last resort if a rescue fails: a new branch from what the pageserver has, or first the pageserver's address. */
+/**
+ * The last resort if a rescue fails: a new branch from the data that the pageserver has. If `spec.pageservers` does not name the
+ * pageserver, that field has to be set first.
+ */
 export type LastResort =
   | { readonly kind: 'Branch'; readonly lsn: Lsn; readonly request: Action }
   | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean };

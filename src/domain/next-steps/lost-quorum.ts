@@ -1,13 +1,13 @@
 import type { Action, Advice } from '../advice.ts';
 import type { Alternative } from './way.ts';
 
-/** The cause that a plan returns if only a person can accept a loss. `note` has whole sentences about this case. */
+/** The details for the advice when a timeline can go on only if a person accepts lost commits. `note` is appended to the advice. */
 export interface LostQuorum {
   readonly kind: 'DisksLost' | 'TwoHistories';
   readonly note?: string | undefined;
 }
 
-/** The cause for which the table of next steps offers a rescue. */
+/** Describes a quorum that was lost together with disks. The advice for this cause offers a rescue. */
 export function disksLost(note?: string): LostQuorum {
   return { kind: 'DisksLost', note };
 }

@@ -7,13 +7,13 @@ import { undoReplacements } from './timeline-steps.ts';
 
 // For each cause that stops a rescue, what a person should do.
 
-/** What stops a rescue, in whole sentences that end with the step, and the command for that step. */
+/** `problem` says in whole sentences what stops a rescue, and what a person should do. `action` is the command for that. */
 export interface RescueObstacle {
   readonly problem: string;
   readonly action?: Action | undefined;
 }
 
-/** An annotation that gives the rescue an order. */
+/** An annotation on the SafekeeperTimeline by which a person tells the rescue what to do. */
 interface Order {
   readonly key: string;
   readonly value: string;
@@ -34,7 +34,7 @@ interface Causes {
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
   ShardsDiffer: { readonly branch: Action };
-  /** `failure` is why the rescue's last attempt to write the record has failed. */
+  /** The pageserver has forgotten the WAL record before its position. `failure` says why the rescue could not write a new record. */
   NoPreviousRecord: { readonly branch: Action; readonly failure?: string | undefined };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
@@ -47,9 +47,9 @@ interface Causes {
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
-    /** The safekeepers whose directories could be moved in one go, including this one. */
+    /** All safekeepers from which a directory of this timeline has to be moved away, including `own`. */
     readonly alike: readonly PodStop[];
-    /** A compute that would create the replica again. */
+    /** Set if a compute has to be stopped first, because it would create the replica again once the directory is moved away. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
     readonly mayInjectRestore: boolean;
   };
@@ -58,7 +58,10 @@ interface Causes {
    * the annotation that resumes it.
    */
   Tombstone: { readonly id: SafekeeperId; readonly restart: PodRestart | undefined; readonly goOn: Order | undefined };
-  /** `failure` is undefined if `restore` has not tried, because it is outdated or has no access to remote storage. */
+  /**
+   * Partial segments in remote storage could not be read. `failure` is undefined if `restore` has not even tried, because its version is
+   * too old or it has no access to remote storage.
+   */
   StorageUnread: { readonly id: SafekeeperId; readonly failure: string | undefined; readonly skip: Order };
   UnclearAnnotation: { readonly rescue: string };
   /** A request has failed. The rescue sends it again by itself. */
@@ -149,8 +152,8 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   BranchPointLost: () => ({ problem: BRANCH_POINT_LOST }),
   SealInTheWay: ({ id, lift, waitingCompute }) => {
-    // A waiting compute must stop first, or it creates an empty replica. Removing that replica would take a restart of the pod,
-    // in which `restore` would seal all timelines again.
+    // A waiting compute must be stopped before the seal is lifted, or it creates an empty replica. Removing that replica would take a
+    // restart of the pod, in which `restore` would seal all timelines again.
     const first =
       waitingCompute === undefined
         ? ''

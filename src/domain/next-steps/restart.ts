@@ -1,7 +1,7 @@
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 
-/** An objection of protection/disruptions/gate.ts to the restart of a pod. */
+/** A reason why a pod must not be restarted. The rules are in protection/disruptions/gate.ts. */
 export interface Refusal {
   readonly reason: string;
   /** Completes a sentence after "because". */
@@ -24,12 +24,12 @@ export interface PodStop {
 export interface PodRestart extends PodStop {
   /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
-  /** Set if the pod's restart waits for another timeline in trouble, and no other pod may be restarted either. */
+  /** Set if another unhealthy timeline needs this safekeeper, so that the pod cannot be restarted, and no other pod can be either. */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * When a person may stop only the safekeeper's container for a moment. It is set only if the pod's deletion has long been
-   * refused, either because the pod's data would be deleted too, or for the reason in {@link isUnmanaged}. `WithoutComputes` means:
-   * only after the computes of all timelines that lack a replica are stopped.
+   * Set if a person may stop the safekeeper's container for a moment, while the pod stays. That is offered only if the pod's deletion has
+   * long been refused, either because it would delete the pod's data, or for the reason in {@link isUnmanaged}. With `WithoutComputes`,
+   * the computes of all timelines that lack a replica have to be stopped first.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
@@ -49,7 +49,10 @@ export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
 }
 
-/** The way out of restarts that wait for each other. Undefined while a temporary obstacle prevents restarting all pods. */
+/**
+ * The advice when the repairs of several pods wait for each other: restart all pods together. Undefined while a temporary obstacle
+ * prevents that.
+ */
 export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   if (refusalOfAll === undefined)
     return {
@@ -92,7 +95,7 @@ export function inPlace(work: string): string {
   return `keep the pod and ${work}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
 }
 
-/** Advises, with `text`, to restart the pod if that is allowed. Otherwise it says what has to happen first. */
+/** The advice to restart the pod, in the words of `text`. If the pod may not be restarted, the advice says what has to happen first. */
 export function restartPod(
   { id, pod, refusals, needsRestore }: PodRestart,
   byHand: Advice | undefined,
@@ -124,7 +127,7 @@ export function beforeStop(pods: readonly PodStop[], work: string): Advice | und
   return undefined;
 }
 
-/** The work by hand, if the safekeeper may stop but a new pod would not repair it. */
+/** The advice to repair the replica by hand. It applies if the safekeeper may be stopped, but deleting its pod would not repair it. */
 function workByHand(byHand: Advice | undefined, refusals: readonly Refusal[]): Advice | undefined {
   const [first] = refusals;
   if (byHand === undefined || first === undefined || !refusals.every(allowsWorkByHand)) return undefined;

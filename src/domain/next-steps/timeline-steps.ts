@@ -20,7 +20,7 @@ export type RepairCause = { readonly id: SafekeeperId } & (
         | 'RestoreFails'
         /** `fencing: Never` forbids the copy while a compute is connected. */
         | 'FenceForbidden'
-        /** The operator restarts no pod here. */
+        /** The operator does not restart pods in this cluster, so a person has to. */
         | 'LeftToPerson'
         | 'RestartChangedNothing'
         | 'RestartsKeepFailing'
@@ -35,10 +35,10 @@ export type RepairCause = { readonly id: SafekeeperId } & (
 /** The object whose spec decides a recovery setting. */
 export type SettingOwner = 'Cluster' | 'Timeline';
 
-/** All that the next step of a timeline depends on. */
+/** All facts about a timeline's problem from which the advice for a person is chosen. */
 export interface TimelineTrouble {
   readonly reason: Reason;
-  /** The reason why the operator's wait no longer helps, if a person has to act. */
+  /** Set if waiting no longer helps and a person has to act: the reason of the condition Stalled. */
   readonly stalled?: Reason | undefined;
   readonly remedy?: Remedy | undefined;
   readonly cause?: PlanCause | undefined;
@@ -56,7 +56,7 @@ export interface TimelineTrouble {
    * return.
    */
   readonly areTooManyAway?: boolean;
-  /** Members in `spec.replace`, if the timeline has generations and no majority without them. */
+  /** The members that are named in `spec.replace`. Set only if the timeline has generations, and its other members are no majority. */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   readonly witnesses?: readonly SafekeeperId[];
   /** Members that give no usable response. */
@@ -66,8 +66,8 @@ export interface TimelineTrouble {
 }
 
 /**
- * A row returns the advice, or `Nothing` if the operator does the work itself. If it returns undefined or false, the next row is
- * asked.
+ * One rule of the table `ROWS`. It returns advice, or `Nothing` if the operator does the work itself. If it returns undefined or false,
+ * the next rule is tried.
  */
 type Row = (trouble: TimelineTrouble) => Advice | 'Nothing' | false | undefined;
 
@@ -78,7 +78,7 @@ export const RELEASE_BRAKE = {
   note: 'Set maxLost back afterwards.',
 } satisfies Advice;
 
-/** The first row that answers decides. */
+/** The rules that choose the advice for a timeline. They are tried in this order, and the first rule that applies decides. */
 const ROWS = {
   AllowFence: (trouble) =>
     (trouble.repair?.kind === 'FenceForbidden' ||
@@ -90,14 +90,14 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
-  // Neither a repair nor a rescue of the remaining replicas can begin without a majority, so this row comes before them.
+  // If a majority of the members is in `spec.replace`, neither a repair nor a rescue can begin. So this rule comes before theirs.
   UndoReplacements: (trouble) =>
     trouble.replacedMajority !== undefined && waitsForReplaced(trouble) && undoReplacements(trouble.replacedMajority),
   LiftSealInPlace: ({ reason, restart }) =>
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
-  // An obstacle that also keeps a person from restarting the pod.
+  // If what keeps the operator from restarting the pod would also keep a person from it, advise how to remove that obstacle.
   RemoveObstacle: ({ repair, restart }) =>
     repair?.kind === 'RestartBlocked' &&
     restart?.refusals.some(({ reason }) => reason === repair.obstacle.reason) === true &&
@@ -109,7 +109,7 @@ const ROWS = {
     trouble.repair?.kind === 'RestartsKeepFailing' &&
     readLog(
       trouble,
-      // A copy on a safekeeper that no compute writes to falls behind at once, and looks hollow again.
+      // If no compute writes to the safekeeper, each new copy there falls behind at once, and looks hollow again.
       trouble.reason === 'ReplicaHollow'
         ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. Otherwise see the log of its restore container`
         : 'See the log of its restore container',
@@ -150,7 +150,7 @@ export interface NextStep {
   readonly row?: TimelineRow;
   /** Absent if there is nothing to do, or if the timeline's message already says what to do. */
   readonly advice?: Advice;
-  /** The way out if that step is impossible, or does not help. */
+  /** What a person can do if `advice` is impossible, or does not help. */
   readonly alternative?: Alternative | undefined;
 }
 
@@ -184,7 +184,7 @@ function byHand(cause: PlanCause | undefined): Advice | undefined {
 }
 
 /**
- * The advice after a lost quorum. It joins the harmless step and the rescue in one text, because users' scripts expect the
+ * The advice after a lost quorum. The step that loses nothing and the rescue are joined in one text, because users' scripts expect the
  * rescue's command in `status.advice.command`.
  */
 function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice {

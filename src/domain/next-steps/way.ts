@@ -17,7 +17,7 @@ export function isAlternative(way: Way): way is Alternative {
   return 'price' in way;
 }
 
-/** Puts the mark, the condition and the price of an alternative before its text, so that nobody reads the command first. */
+/** Begins the text of an alternative with "Alternative", its condition and its price, so that nobody reads the command before those. */
 export function marked(way: Way): Advice {
   if (!isAlternative(way)) return way;
   const { onlyIf, price, text, sequel: _sequel, ...rest } = way;

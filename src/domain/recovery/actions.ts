@@ -12,19 +12,17 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 /** Everything that the operator ever does to a timeline. */
 export type Action =
   /**
-   * Makes safekeepers delete replicas that a migration has moved away, if the storage controller was interrupted before
-   * it did that.
+   * Makes former members delete the replicas that a migration has left behind. That is needed if the storage controller was interrupted
+   * before it had them deleted.
    */
   | { readonly kind: 'Exclude'; readonly from: readonly SafekeeperId[]; readonly membership: Membership }
   | { readonly kind: 'Migrate'; readonly migration: Migration }
   | { readonly kind: 'Deliver'; readonly missed: MissedMembership }
   | Extract<Plan, { kind: 'Inspect' | 'Fence' | 'Pull' }>;
 
-/** What `spec.replace` and `spec.drain` ask of a timeline with a configuration, and the progress so far. */
+/** The migrations that `spec.replace` and `spec.drain` ask for in a timeline with membership generations, and how far they have got. */
 export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | 'isConfirmed'> {
-  /**
-   * Whether `spec.replace` says that a safekeeper is gone for good. One that is only being drained must still respond.
-   */
+  /** Whether `spec.replace` says that a safekeeper is gone for good. A safekeeper that is only in `spec.drain` must still respond. */
   readonly isReplaced: (id: SafekeeperId) => boolean;
   /** Whether a migration may remove a safekeeper from the timeline although it does not respond. */
   readonly mayBeUnreachable: (id: SafekeeperId) => boolean;
@@ -55,8 +53,8 @@ export interface Permissions {
 export type Veto = 'Paused' | 'RecoveryDisabled' | 'StormBrake' | 'NotLeading';
 
 /**
- * Why an action may not run now. A change of members that has begun goes on under the storm brake, because until its
- * end every commit needs a majority of both the old and the new members.
+ * Why an action may not run now. The storm brake does not stop a migration that has begun, because until the migration ends, every commit
+ * needs a majority of both the old and the new members.
  */
 export function vetoOf(
   kind: Action['kind'] | 'Rescue',
@@ -64,7 +62,7 @@ export function vetoOf(
 ): Veto | undefined {
   if (isPaused) return 'Paused';
   if (kind === 'Inspect') return undefined;
-  // These actions have no proposal that a person could approve, so the mode `Propose` forbids them.
+  // The mode `Propose` requires a person's approval. There is no way to approve these two actions, so that mode forbids them.
   const isUnasked = kind === 'Deliver' || kind === 'Fence';
   if (mode === 'Disabled' || (mode === 'Propose' && isUnasked)) return 'RecoveryDisabled';
   if (isBraked && (kind === 'Pull' || kind === 'Fence')) return 'StormBrake';
@@ -101,8 +99,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
 }
 
 /**
- * Whether a joint configuration has too few witnesses for any recovery, although the old members alone have enough, and
- * waiting has not helped.
+ * Whether a migration blocks recoveries: the old members have enough witnesses for a recovery, but the new members do not, and waiting
+ * has not helped.
  */
 function isStuck({ observation, memory, policy, nowMs }: PlanInput, { members, replicas }: Planned): boolean {
   const witnesses = witnessesOf(replicas);

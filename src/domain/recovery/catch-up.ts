@@ -20,7 +20,7 @@ const WAIT_MAX_MS = 15_000;
  */
 const PACE_KNOWN_MS = 2_000;
 
-/** How far the witnesses that a commit needs are behind the most advanced one. */
+/** How far a majority of the members is behind the most advanced witness. Commits wait until a majority has their WAL. */
 export interface Lag {
   /** A majority has the WAL up to here. */
   readonly reachedLsn: Lsn;
@@ -34,8 +34,8 @@ type Fencing = Pick<RecoveryIntent, 'witnesses'> & {
 };
 
 /**
- * The witnesses' lag. Undefined when a wait would gain nothing: the fence is raised already, or no compute streams to a
- * majority, so that commits need the new replica anyway.
+ * How far the witnesses lag. Undefined when delaying the fence would gain nothing: either the fence is raised already, or no compute
+ * streams to a majority, so that commits have to wait for the new replica anyway.
  */
 export function lagOf({ witnesses, fence, members }: Fencing, observation: Observation): Lag | undefined {
   const streaming = answersOf(observation).filter(

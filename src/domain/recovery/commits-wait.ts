@@ -18,7 +18,7 @@ export function commitsWait({ sets }: Members, replicas: readonly Replica[], com
       ? state === 'Unreachable' || state === 'Unknown'
       : status.compute === 'Streaming' &&
         status.flushLsn >= committedBefore &&
-        // A new leader commits nothing until a majority has all WAL of the terms before.
+        // A newly elected compute commits nothing until a majority has all WAL of the earlier terms.
         witnesses.every((witness) => witness.status.lastLogTerm <= status.lastLogTerm);
   return !areMajority(
     replicas.filter(mayKeepUp).map(({ id }) => id),

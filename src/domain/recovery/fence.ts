@@ -8,7 +8,7 @@ import { fenceTerm, INITIAL_TERM, type Term } from '../term.ts';
 // "The fence" in docs/internals/recovery.md: a compute's walproposer counts the acknowledgements of a lost replica
 // until it is elected again. Raising the witnesses' terms forces that election.
 
-/** A term that witnesses are raised to, and the losses that it covers. */
+/** A term to which the witnesses are raised, and the lost replicas whose votes and acknowledgements then stop counting. */
 export interface Fence {
   readonly term: Term;
   /** Wall time. */
@@ -39,8 +39,9 @@ const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
 
 /**
- * Whether an earlier fence still covers everything that the member may have acknowledged or voted for. That is so as long as the
- * same safekeeper process still lacks the timeline, because nobody can have restored the replica in between.
+ * Whether an earlier fence can be reused for this member's copy. A fence cancels only what the member acknowledged or voted for before
+ * it. So it can be reused as long as the same safekeeper process still lacks the timeline, because that process cannot have had a replica
+ * in between.
  */
 export function servesFence(
   { lost, decidedAtMs }: Fence,
@@ -54,18 +55,18 @@ export function servesFence(
 }
 
 /**
- * Whether a connected compute has not begun to write in its own term. Postgres panics when terms are raised between the
- * vote and the new leader's first WAL record.
+ * Whether a compute is connected, but has not written any WAL in its own term yet. No fence may be raised then: Postgres panics if the
+ * safekeepers' terms are raised between its election and its first WAL record.
  */
 export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
   return replicas.some(isConnected) && !leadersOf(replicas).some(({ status }) => status.lastLogTerm === status.term);
 }
 
 /**
- * Whether a copy may begin after the fence. A snapshot breaks when the donor's term changes, so the copy waits for the
- * compute's election. Safety does not depend on that. There is no wait for a compute that needs the new replica for its
- * majority. `sinceMs` is the time since the witnesses' terms were raised; `interrupts` says whether that has restarted
- * a walproposer.
+ * Whether a copy may begin after the fence. The fence makes the compute hold an election, which changes the donor's term and would break
+ * a running copy. So the copy waits for that election, although safety does not depend on it. It does not wait if the compute cannot get
+ * a majority without the new replica. `sinceMs` is the time since the fence, and `interrupts` says whether the fence has restarted a
+ * walproposer.
  */
 export function isSettled(
   replicas: readonly Answered[],
@@ -90,12 +91,15 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 }
 
 /**
- * How far a term may be ahead of the clock. The limit is far above the usual difference between clocks, and above what
- * repeated fences add to a term.
+ * The terms of fences are derived from the time of day. This is how far that time may be in the future without a warning. The limit is
+ * far above the usual difference between clocks, and above what repeated fences add to a term.
  */
 const AHEAD_MS_MAX = 10 * 60_000;
 
-/** Whether a term was derived from a clock that was ahead of ours. Later fences are then no longer ordered by time. */
+/**
+ * Whether the term comes from a fence that was raised with a clock ahead of ours. The terms of later fences then no longer follow the
+ * time of day, so two simultaneous fences may get the same term.
+ */
 export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
   return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);
 }

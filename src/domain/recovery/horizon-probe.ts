@@ -10,8 +10,9 @@ import type { ReplicaStatus } from '../observation.ts';
 // So if the horizon is back in memory, but still lowered in the control file, that compute must have sent a message.
 
 /**
- * WAL records end at multiples of 8, so a real horizon is such a multiple. Other remainders are used as marks: one for a horizon
- * that a probe has lowered, and one for a void horizon, which is to be ignored.
+ * WAL records end at multiples of 8, so a real `peer_horizon_lsn` is such a multiple. We use other remainders to mark the values that we
+ * have set. `PROBE_OFFSET` marks a value that was lowered to test whether a compute is alive. `VOID_REMAINDER` marks a value that is to
+ * be ignored.
  */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
@@ -19,14 +20,14 @@ const VOID_REMAINDER = 2n;
 
 type Horizon = Pick<ReplicaStatus, 'peerHorizonLsn' | 'walSegmentSize'>;
 
-/** Whether the horizon is still lowered by the last probe. */
+/** Whether `peer_horizon_lsn` was lowered to test whether the compute is alive, and nothing has raised it again yet. */
 export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn'>): boolean {
   return peerHorizonLsn % 2n === 1n;
 }
 
 /**
- * Whether the horizon is high enough to be lowered by a probe. Every horizon that a compute has set is, because WAL begins only
- * after the header of the second segment.
+ * Whether `peer_horizon_lsn` is high enough to be lowered by more than a segment, as the test for a living compute does. Every value that
+ * a compute has set is high enough, because WAL begins only after the header of the second segment.
  */
 export function canBeProbed({ peerHorizonLsn, walSegmentSize }: Horizon): boolean {
   return peerHorizonLsn > BigInt(walSegmentSize) + PROBE_OFFSET;
@@ -37,8 +38,8 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 }
 
 /**
- * Marks the horizon of a history that was given up as void, by raising it a few bytes. It cannot be lowered: the broker
- * and computes would undo a lower value, but they spread a higher one.
+ * The value that marks a `peer_horizon_lsn` as void, because it belongs to a history that was given up. The mark is a few bytes higher
+ * than the old value. A lower value would not last: the storage broker and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
@@ -49,15 +50,15 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * The real horizon for a reported one, which may be lowered by a probe or marked as void. If the compute is dead,
- * nothing undoes the probe, and the horizon must still expose an old disk. For a probed horizon the result is one byte
- * too low, so that `isProbed` still holds.
+ * The `peer_horizon_lsn` without our own changes: 0 if we have marked it as void, and the original value if we have lowered it to test
+ * whether the compute is alive. A dead compute never raises it again, but the original value is still needed to recognize a rolled-back
+ * disk. For a lowered value the result is one byte too low, so that `isProbed` still holds.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;
   if (isVoided(reported)) return INVALID_LSN;
   const original = peerHorizonLsn + BigInt(walSegmentSize) + PROBE_OFFSET;
-  // A timeline's first horizon is its start LSN. That can have any remainder, so it must not be mistaken for a probe.
+  // A timeline's first `peer_horizon_lsn` is its start LSN, which need not be a multiple of 8. Do not mistake it for a lowered value.
   const isLowered = original % ALIGNMENT === 0n && original <= flushLsn && peerHorizonLsn !== timelineStartLsn;
   return isLowered ? lsn(original - 1n) : peerHorizonLsn;
 }

@@ -51,8 +51,8 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Waits for a running election. Postgres panics when terms are raised between the vote and the new leader's first WAL
- * record.
+ * Delays the fence while a compute's election is running. Postgres panics if the safekeepers' terms are raised between its election and
+ * its first WAL record.
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;

@@ -14,13 +14,13 @@ import { INITIAL_TERM, type Term } from '../term.ts';
 import { ANYWHERE, describeAdvice } from '../advice.ts';
 import { nextStepOf, type PlanCause } from '../next-steps/timeline-steps.ts';
 
-/** The ids of proposals that a person has approved or forced by annotation. */
+/** What a person has allowed, by the annotations `approve` and `force-donor`. Each value is the id of the recovery that was offered. */
 export interface Decisions {
   readonly approved: string | undefined;
   readonly forced: string | undefined;
 }
 
-/** Failed attempts since the current loss. */
+/** The failed attempts to restore a replica since it was lost. */
 export interface FailedAttempts {
   readonly count: number;
   readonly nextAttemptAtMs: number;
@@ -113,25 +113,25 @@ export type WaitReason = Extract<
   | 'Rescuing'
 >;
 
-/** What a recreated replica needs in order to vote and receive WAL again. */
+/** What a replica that a compute has created again, empty, needs before it can vote and receive WAL. */
 export interface Admission {
   readonly membership: Membership;
   /** The replica must not vote below this term, so its term is raised before it gets the configuration. */
   readonly term: Term;
 }
 
-/** A replica that a compute has created again but does not refill. */
+/** The plan for a replica that a compute has created again, empty, but sends no WAL to. A fence makes the compute send the WAL. */
 export interface Refill {
   readonly recipient: SafekeeperId;
   readonly fence: Fence;
   /**
-   * The members whose terms are raised: all with a status. That includes the recipient, which must not vote again in an
-   * old term.
+   * The members whose terms are raised: all that returned a status. That includes the recipient, which must not vote again in an old
+   * term.
    */
   readonly raised: readonly SafekeeperId[];
   /**
-   * The configuration and term to give to a recipient that lacks the configuration. It is set only once all other members have
-   * WAL of a leader that was elected after the fence.
+   * The membership configuration and the term to give to a recipient that lacks the configuration. It is set only once all other members
+   * have WAL from a compute that was elected after the fence.
    */
   readonly admits: Admission | undefined;
   readonly message: string;
@@ -140,7 +140,7 @@ export interface Refill {
 /** A sealed replica that `restore` would replace now. */
 export interface SealRepair {
   readonly id: SafekeeperId;
-  /** Id of the proposal that a person has accepted, if the quorum is lost. */
+  /** Set if the quorum is lost and a person has accepted that commits may be lost: the id of that decision. */
   readonly acceptedLoss: string | undefined;
 }
 
@@ -169,9 +169,7 @@ interface Advised {
 export type Plan =
   | {
       readonly kind: 'Settled';
-      /**
-       * When to check again. Set while the members are being changed or a replica lags, neither of which may take long.
-       */
+      /** When to check again. Set while a migration runs or a replica lags, because either becomes a problem if it lasts. */
       readonly untilMs?: number;
     }
   | (Advised & {
@@ -184,7 +182,7 @@ export type Plan =
         | undefined;
       readonly untilMs: number;
       readonly repair?: SealRepair;
-      /** Probes to run before the next read. */
+      /** Tests whether the compute is alive. The caller runs them before it reads the replicas again. */
       readonly probes?: readonly Probe[];
       readonly message: string;
     })
@@ -203,8 +201,8 @@ export type Plan =
   | { readonly kind: 'Propose'; readonly proposal: Proposal; readonly message: string }
   | { readonly kind: 'Pull'; readonly intent: RecoveryIntent; readonly approvedBy: string | undefined }
   /**
-   * Raises the members' terms, without a copy. Once the terms are raised, it gives the hollow replica its configuration instead.
-   * The compute then refills the replica.
+   * Makes a compute send its WAL to a hollow replica, so that no copy is needed. The first step raises the members' terms. If the replica
+   * lacks the membership configuration, a second step gives it that configuration.
    */
   | { readonly kind: 'Fence'; readonly refill: Refill }
   | (Advised & {
@@ -233,11 +231,11 @@ export function blocked(
   return { kind: 'Blocked', reason, message, proposal: undefined, remedy, cause };
 }
 
-/** The message with its advice, for callers that know no Kubernetes object. */
+/** The plan's message followed by its advice, for commands that run without a SafekeeperTimeline, such as `restore`. */
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
   const { reason, cause } = plan;
   if (cause === undefined) return plan.message;
-  // A caller without an object cannot know what a rescue needs. So always advise the command `rescue`, which says what it needs.
+  // Without a SafekeeperTimeline it is unknown which options a rescue needs. So always advise the plain command `rescue`, which names them.
   const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

@@ -9,8 +9,8 @@ import type { Replica } from '../replicas/replica-state.ts';
 const ID_HEX_DIGITS = 12;
 
 /**
- * Makes the proposal for a planned copy. Its id depends on donor, recipient, members, generation and replica states, but not on
- * LSNs, which always move.
+ * Describes a planned copy so that a person can approve it by its id. The id depends on the donor, the recipient, the members, the
+ * generation and the replicas' states. It does not depend on LSNs, which change all the time.
  */
 export function makeProposal(
   intent: RecoveryIntent,
@@ -31,8 +31,8 @@ export function makeProposal(
     `donor=${donor}`,
     `generation=${generation}`,
     `members=${members.sets.map((set) => set.join(',')).join('|')}`,
-    // `Unknown` counts as `Unreachable`, so that the id stays valid when a person stops a safekeeper that gives no
-    // usable response.
+    // `Unknown` counts as `Unreachable` here. Otherwise the id would change, and an approval would lapse, when a person stops a safekeeper
+    // that gives no usable response.
     `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
   ].join(' ');
   return {
@@ -50,8 +50,8 @@ export function makeProposal(
 const SURVIVOR = 'survivor-';
 
 /**
- * The decision that a rescue passes in place of a proposal's id. It allows every forced copy while the survivor `id` is
- * a witness.
+ * The value by which a rescue allows copies despite a lost quorum, as a person would with `force-donor`. It allows every such copy for as
+ * long as the survivor `id` is a witness.
  */
 export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;

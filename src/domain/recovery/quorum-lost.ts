@@ -28,7 +28,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
   );
 }
 
-/** What a decision risks while the pageserver's position is unknown. */
+/** A warning about what accepting a loss risks while the pageserver's position is unknown; empty if that position is known. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
   return ingested === undefined
     ? " The pageserver's position is unknown (see spec.pageservers). If a pageserver is ahead of the WAL that you accept, computes cannot start, or a branch may lack rows."

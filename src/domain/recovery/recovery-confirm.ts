@@ -13,7 +13,7 @@ import type { Term } from '../term.ts';
 /** The final read before a copy: every member is read again once the fence is raised, and the recipient last. */
 export interface Recheck {
   readonly reads: Observation;
-  /** The recipient's process, read after its response. */
+  /** The start time of the recipient's process, read after the recipient's response in `reads`. */
   readonly process: ProcessStart | 'NotOffered';
   /** Monotonic time in ms at which the last member's term was raised. */
   readonly raisedAtMs: number;
@@ -58,8 +58,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // Hollow replicas are never sent the newest configuration, so their lower generation is no obstacle. That includes a replica
-  // that only earlier reads have shown to be hollow.
+  // Different generations usually cancel the copy, but a hollow replica is never sent the newest configuration, so its generation does not
+  // count. That includes a replica that looks intact now, but was hollow at an earlier read.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -78,10 +78,11 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // Count only the planned witnesses. A replica that a compute is refilling may look intact here, because the commit
-  // position from before the plan is no longer known.
+  // Count only the members that were witnesses in the plan. A replica that a compute is still filling may look intact here, because this
+  // check lacks the earlier commit position that showed it to be hollow.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
-  // Without the witness bound, every member that responds must be fenced, so that an old leader can use none of them.
+  // A forced or unfenced copy has too few witnesses to overlap with every majority. So every member that responds must have the fence's
+  // term, which leaves no member to a compute of an older term.
   const enough =
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
@@ -91,7 +92,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   // lags.
   const best = possibleDonors(witnesses).filter(isRaised);
   if (best.length === 0) return discarded('the term of the most advanced member was not raised');
-  // The donor must be a planned witness, because only their disks were checked.
+  // The donor must have been a witness in the plan, because only the disks of those members were checked.
   const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
   if (donor === undefined) return discarded('the disk of the most advanced member was not checked');
@@ -106,8 +107,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 }
 
 /**
- * Checks that the restored replica has at least the fence's term and the WAL that the donor had at the final read. `donorNow` is
- * the donor's current status, because a new leader may have truncated both meanwhile. Returns what is wrong, or undefined.
+ * Checks that the restored replica has at least the fence's term, and the WAL that the donor had at the last read before the copy. A
+ * newly elected compute may have truncated the WAL of both since, so it is also enough to be as advanced as `donorNow`, the donor's
+ * current status. Returns what is wrong, or undefined.
  */
 export function verifyReplica(
   confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,

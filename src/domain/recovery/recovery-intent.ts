@@ -19,7 +19,7 @@ export interface RecoveryIntent {
   readonly recipient: SafekeeperId;
   readonly donor: SafekeeperId;
   readonly members: Members;
-  /** A new fence, or a remembered one that still covers the recipient. The new replica gets at least its term. */
+  /** A new fence, or an earlier fence that can be reused for this recipient. The new replica gets at least the fence's term. */
   readonly fence: Fence;
   /** Whether an election is running, but has lasted so long that the plan no longer waits for it. */
   readonly duringElection: boolean;
@@ -39,7 +39,7 @@ export interface RecoveryIntent {
   readonly isUnfenced?: true;
 }
 
-/** A recovery that a person may approve. Its id covers everything except LSNs, which always move. */
+/** A recovery that waits for a person's approval. Its id changes if any detail of the recovery changes, except for LSNs. */
 export interface Proposal {
   /** 12 hex digits. */
   readonly id: string;
@@ -48,15 +48,16 @@ export interface Proposal {
   readonly generation: Generation;
   readonly members: readonly SafekeeperId[];
   readonly forced: boolean;
-  /** Committed WAL that the donor is known to lack; only for a forced proposal. */
+  /** How many bytes of committed WAL the donor is known to lack. It is 0 unless the copy needs `force-donor`. */
   readonly walLostBytes: bigint;
   /** The number of connected computes whose walproposer the fence restarts. */
   readonly interrupts: number;
 }
 
 /**
- * Checks "The witness bound" in docs/internals/recovery.md for every member set. A new member that is still without data
- * need not respond: it cannot be the only one that knows of a commit.
+ * Whether there are enough witnesses for a safe copy, such as 2 of 3 ("The witness bound" in docs/internals/recovery.md). During a
+ * migration that must hold for the old and for the new members. A new member that has never had the timeline need not respond, because it
+ * has acknowledged no commit.
  */
 export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {
   return sets.every((set) => {
@@ -66,8 +67,8 @@ export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: rea
 }
 
 /**
- * Whether the witness bound could not hold even if every unreachable member responded. A lost majority is the simplest
- * case. Only the first member set counts, because a pending change cannot have commits that the old members lack.
+ * Whether there would be too few witnesses for a safe copy even if every unreachable member responded. The usual case is that a majority
+ * has lost its replicas. During a migration only the old members count, because every commit is on a majority of them too.
  */
 export function isQuorumLost(members: Members, replicas: readonly Replica[]): boolean {
   const possible = replicas.filter(
@@ -92,8 +93,8 @@ export function membershipToSend(intent: RecoveryIntent): Membership | undefined
 }
 
 /**
- * All witnesses with the most advanced log, sorted by the rest of their position. If a compute streams to some of them, only
- * those are returned. Witnesses that would send no WAL are left out if there are others.
+ * The witnesses with the most advanced WAL, sorted by term and commit position. If a compute streams to some of them, only those are
+ * returned. Witnesses from which a pull would copy no WAL are left out if there are others.
  */
 export function possibleDonors(witnesses: readonly Witness[]): Witness[] {
   const best = mostAdvanced(witnesses.map((witness) => ({ ...witness.status, id: witness.id, witness })));
@@ -108,8 +109,8 @@ function ifAny(witnesses: Witness[], fits: (witness: Witness) => boolean): Witne
 }
 
 /**
- * Whether a snapshot from this replica would contain its WAL. With a horizon of 0 it sends only its control file. The
- * recipient would accept that as a complete replica, and report WAL that it does not have.
+ * Whether a pull from this replica would include its WAL. If `horizonLsn` is 0, the safekeeper sends only its control file. The recipient
+ * would accept that as a complete replica, and report WAL that it does not have.
  */
 export function sendsWal({ horizonLsn, flushLsn, timelineStartLsn }: ReplicaStatus): boolean {
   return horizonLsn !== INVALID_LSN || flushLsn <= timelineStartLsn;
@@ -135,8 +136,8 @@ export function chooseDonor(witnesses: readonly Witness[], turn: number): Witnes
 }
 
 /**
- * A number by which the timelines of a lost disk are spread over equally good donors. It changes after each failed
- * attempt, so that another donor is tried. The choice does not affect safety, because their logs are the same.
+ * A number that selects one of several equally good donors. It differs between timelines, which spreads the load. It also changes after
+ * each failed attempt, so that another donor is tried. The choice does not affect safety, because these donors have the same WAL.
  */
 export function donorTurn({ timelineId }: TenantTimelineId, failedAttempts: number): number {
   return Array.from(timelineId).reduce((sum, digit) => sum + Number.parseInt(digit, 16), failedAttempts);
@@ -150,7 +151,7 @@ interface FenceInput {
   readonly wallTimeMs: number;
 }
 
-/** The remembered fence if it still covers the recipient's loss, otherwise a new fence that covers all current losses. */
+/** The last fence if it can be reused for this recipient. Otherwise a new fence, which is valid for all replicas that are lost now. */
 export function chooseFence(
   { fence, evidence, knownTerm, wallTimeMs }: FenceInput,
   replicas: readonly Replica[],

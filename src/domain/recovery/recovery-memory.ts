@@ -13,15 +13,15 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 
 /** Position of a replica at its last read. */
 interface Position extends LogPosition {
-  /** Monotonic time in ms since when its WAL has ended there. */
+  /** Monotonic time in ms at which the replica's WAL was first seen to end at `flushLsn`. */
   readonly unmovedSinceMs: number;
   /** Since when the replica has reported `hasMetCompute` in its current term; undefined while it does not. */
   readonly metSinceMs: number | undefined;
-  /** Since when a probe has been waiting for the compute's next message; undefined without one. */
+  /** Since when a test whether the compute is alive (see horizon-probe.ts) has been unanswered; undefined if no test is open. */
   readonly probedSinceMs: number | undefined;
-  /** The number of consecutive probes that the compute has not answered. */
+  /** How many tests in a row whether the compute is alive (see horizon-probe.ts) have failed. */
   readonly failedProbes: number;
-  /** When the compute first and last answered a probe, since the replica's term or commit_lsn last changed. */
+  /** When the compute was first and last proven to be alive, since the replica's term or commit_lsn last changed. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /**
    * Since when the replica's WAL has stood still, more than a segment behind the other replicas' commits; undefined if it is not
@@ -30,15 +30,15 @@ interface Position extends LogPosition {
   readonly stuckSinceMs: number | undefined;
 }
 
-/** Continuous observations of one timeline. They are in memory only. */
+/** What successive reads of one timeline have shown, mostly for how long each state has lasted. It is lost when the operator restarts. */
 export interface RecoveryMemory {
   /** Monotonic time in ms since when each safekeeper has given the same response, compared by `answerKey`. */
   readonly since: ReadonlyMap<SafekeeperId, { readonly key: string; readonly sinceMs: number }>;
   /** Each replica's position at the last round of reads. */
   readonly positions: ReadonlyMap<SafekeeperId, Position>;
-  /** The highest commit_lsn of the round before the last one; 0 when there was none. */
+  /** The highest commit_lsn that any replica reported in the second-last round of reads; 0 if there was no such round. */
   readonly committedBefore: Lsn;
-  /** Monotonic time in ms since when every round has shown a running election. */
+  /** Monotonic time in ms since when every read of the replicas has shown a compute's election under way. */
   readonly electionSinceMs: number | undefined;
 }
 
@@ -49,7 +49,7 @@ export const EMPTY_MEMORY: RecoveryMemory = {
   electionSinceMs: undefined,
 };
 
-/** Returns the memory with one more round of reads. */
+/** Adds one round of reads to what is remembered of the timeline, and returns the result. */
 export function remember(memory: RecoveryMemory, observation: Observation, nowMs: number): RecoveryMemory {
   const since = new Map<SafekeeperId, { key: string; sinceMs: number }>();
   const positions = new Map<SafekeeperId, Position>();
@@ -60,7 +60,7 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const key = answerKey(answer);
     const earlier = memory.positions.get(id);
     const status = answer.kind === 'Status' ? answer.status : undefined;
-    // A replica whose log went back is a new one: it may have been lost and created again between two rounds.
+    // If a replica's WAL or term went back, its response counts as changed: it may have been lost and created again between two reads.
     const hasGoneBack = earlier !== undefined && status !== undefined && lostGround(earlier, status);
     const isSame = before?.key === key && !hasGoneBack;
     since.set(id, isSame ? before : { key, sinceMs: nowMs });
@@ -69,8 +69,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // If any member's response has changed, earlier probes no longer count: that member may have acknowledged commits
-  // since.
+  // If any member's response has changed, forget that the compute was proven to be alive with all its commits on one replica. That member
+  // may have acknowledged further commits since.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {
@@ -82,8 +82,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
 }
 
 /**
- * Sets the time since which a safekeeper has given its current response. It is for callers that know more than these
- * reads show.
+ * Sets the time since which a safekeeper has given its current response. It is for a caller that knows that time from another source than
+ * the reads of this timeline.
  */
 export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
   const entry = memory.since.get(id);

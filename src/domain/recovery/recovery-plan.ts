@@ -69,7 +69,7 @@ export interface Planned {
   readonly baseline: Baseline | undefined;
   /** The donor for a lost replica; undefined when none is lost, or no donor is left. */
   readonly donor: SafekeeperId | undefined;
-  /** A configuration to deliver now, whatever the plan is. */
+  /** A membership configuration that some members have missed. The operator sends it to them now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
   /** A known commit that no replica reaches; see `findOwedLsn`. */
   readonly owedLsn?: Lsn | undefined;
@@ -102,7 +102,7 @@ export function planRecovery(given: PlanInput): Planned {
   const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
   const replicas = nameNotArrived(members, judged.replicas);
   const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
-  // A proposal names one donor, which must not change while a person decides.
+  // When a person has to approve the copy, the approval names one donor. So the choice of the donor must not rotate meanwhile.
   const isAsking = input.policy.mode !== 'Automatic' || isQuorumLost(members, replicas);
   const donorTurn = isAsking ? 0 : input.donorTurn;
   const plan =
@@ -120,12 +120,13 @@ export function planRecovery(given: PlanInput): Planned {
 
 /** Updates the baseline if Neon has gone on with another history by itself, because that cannot be undone. */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  // `restore` cannot ask the pageserver. While it copies a rescue's survivor, only the operator may choose another history.
+  // Keep the baseline as it is while `restore` copies a rescue's survivor. `restore` cannot ask the pageserver, so only the operator can
+  // tell whether Neon has gone on with another history.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(baseline, statuses, ingested);
-  // Look for an earlier loss only if the pageserver's position is known. Without that position, a person could not accept the
-  // loss by a rescue.
+  // Look for commits that were lost before the first baseline only if the pageserver's position is known. Such a finding blocks the
+  // timeline until a rescue, and a rescue needs that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -134,8 +135,8 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 }
 
 /**
- * Judges each member's replica. One that was once rolled back counts as a witness again when it has caught up, but not
- * while another replica has to be copied.
+ * Determines the state of each member's replica. A replica that was once rolled back counts as a witness again when it has caught up, but
+ * not while another replica is lost and has to be copied.
  */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { recorded, evidence, baseline } = input;
@@ -198,7 +199,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
 }
 
 /**
- * Plans the recovery of one lost replica while enough others may be there. Only the first obstacle is reported, so the obstacles
+ * Plans the recovery of one lost replica of a timeline whose quorum is not lost. Only the first obstacle is reported, so the obstacles
  * that matter most to a person are checked first.
  */
 function planLost(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan {
@@ -253,7 +254,7 @@ function planWithoutFence(input: PlanInput, members: Members, replicas: readonly
   };
 }
 
-/** The rules for every pull, even a forced one. The rules that need requests to safekeepers come last. */
+/** The first obstacle to a pull, if any. These checks apply even after `force-donor`. The checks that need further requests come last. */
 function obstacleTo(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   return (
     grace(input, lost) ??
@@ -262,7 +263,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     controllerObjection(input, members, replicas, lost) ??
     backoff(input, isUrgent(input, members, replicas)) ??
     inspectRecipient(input, replicas, lost) ??
-    // Check this before the disks are read, because the wait for an idle compute can take hours.
+    // Check whether the compute may be interrupted before the disks are checked, because that wait can take hours.
     (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
     inspectDisks(input, replicas, lost) ??
     lacksSpace(input, witnessesOf(replicas), lost) ??
@@ -356,8 +357,8 @@ function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): bool
 }
 
 /**
- * Delays a forced copy while a member that cannot be fenced is seen to be running, because a compute may still write to
- * it.
+ * Delays a copy after `force-donor` while a member is running, but gives no usable response. A fence does not reach that member, so a
+ * compute may still write to it.
  */
 function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const running = replicas.find(({ state }) => state === 'Unknown');

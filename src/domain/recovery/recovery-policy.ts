@@ -8,9 +8,8 @@ export interface RecoveryPolicy {
   readonly witnesses: 'All' | 'Quorum';
   readonly unknownTimeoutMs: number;
   /**
-   * `Always`: as soon as the grace period is over.
-   * `WhenIdle`: in a moment without a compute, or after one more grace period.
-   * `Never`: only while no compute is connected.
+   * When a fence may interrupt a compute. `Always`: as soon as the grace period is over. `WhenIdle`: in a moment without a compute, or
+   * after one more grace period. `Never`: only while no compute is connected.
    */
   readonly fencing: (typeof FENCING_POLICIES)[number];
 }

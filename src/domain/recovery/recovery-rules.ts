@@ -12,7 +12,7 @@ import { maxTerm } from '../term.ts';
 
 // The checks that must pass before a lost replica is pulled. Each returns what prevents the pull, or undefined.
 
-/** Time until the next read when only a response is missing. */
+/** Time until the replicas are read again while a recovery waits, for example for a member's response. */
 export const RECHECK_MS = 5_000;
 
 const DISK_RESERVE_FRACTION = 0.1;
@@ -58,8 +58,9 @@ export function waitForWitnesses(
 }
 
 /**
- * The replica must have been lost for the whole grace period: its safekeeper may return with the disk, and a new
- * timeline may not have reached it yet. A locked data directory needs no grace period.
+ * Waits until the replica has been lost for the whole grace period. Its safekeeper may return with the disk, or the timeline may be so
+ * new that it has not reached that safekeeper yet. There is no wait if the safekeeper is stopped and `restore` has locked its data
+ * directory.
  */
 export function grace(input: PlanInput, lost: Replica): Plan | undefined {
   if (input.ownRecipient === lost.id) return undefined;
@@ -96,9 +97,9 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a replica whose log once went back counts as a witness again; Infinity if it does not qualify. It qualifies if
- * it is as good as a new copy: there are enough other witnesses, and its log and its term are as advanced as theirs. It then has
- * to stay so for the grace period. That happens when `restore` has refilled a safekeeper while the operator did not see the loss.
+ * Time in ms until a replica that is hollow because its WAL once went back counts as a witness again; Infinity if it does not qualify. It
+ * qualifies if it is as good as a new copy: there are enough other witnesses, and its WAL and its term are as advanced as theirs. It then
+ * has to stay so for the grace period. The usual case is a disk that `restore` has refilled before the operator saw the loss.
  */
 export function probationMs(
   input: PlanInput,
@@ -127,13 +128,13 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Plans to read the recipient's process start, which the fence needs, and its free space. Both are quick to read, so
- * they come first.
+ * Plans to read the start time of the recipient's process, which is stored with the fence, and the recipient's free disk space. Both are
+ * quick to read, so they come before the check of the witnesses' disks.
  */
 export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const { processes, spaces } = input.evidence;
   if (processes.has(lost.id) && spaces.has(lost.id)) return undefined;
-  // One fence covers all members that are lost at that time.
+  // Read the start times of the other lost members too, so that the same fence can be reused for their copies.
   const unknown = replicas.filter(({ id, state }) => (state === 'Lost' || id === lost.id) && !processes.has(id));
   return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), space: lost.id };
 }
@@ -160,12 +161,12 @@ export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost
   );
 }
 
-/** Free bytes, and the bytes that a snapshot of this size needs. */
+/** The free bytes on the disk, and the bytes that a copy of `sizeBytes` needs there, including the reserve. */
 export function spaceFor({ capacityBytes, usedBytes }: MeasuredSpace, sizeBytes: number) {
   return { free: capacityBytes - usedBytes, needed: sizeBytes + capacityBytes * DISK_RESERVE_FRACTION };
 }
 
-/** Waits if every possible donor would send a snapshot without WAL. */
+/** Waits if a pull from any possible donor would copy only the control file, and no WAL. */
 export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   const donor = chooseDonor(witnesses, input.donorTurn);
   if (donor === undefined || sendsWal(donor.status)) return undefined;

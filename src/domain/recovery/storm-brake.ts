@@ -32,9 +32,7 @@ export function areTooManyAway({
   return unreachableCount > safekeeperCount * maxUnavailable;
 }
 
-/**
- * Why no recovery may start now, or undefined. One safekeeper that loses everything is the normal case, not a storm.
- */
+/** Why the storm brake is on, or undefined if it is off. Losses on a single safekeeper never turn it on, however many they are. */
 export function stormBrake(input: StormInput): string | undefined {
   if (areTooManyAway(input)) {
     return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers are unreachable. No recovery is started until they are back.`;
@@ -68,7 +66,7 @@ export function stormBrake(input: StormInput): string | undefined {
   return `${worst.timelines} ${worst.timelines === 1 ? 'timeline' : 'timelines'} lost replicas on ${worst.safekeepers} safekeepers at once, so no recovery is started. ${advice}`;
 }
 
-/** Counts the different keys in a moving window. */
+/** A set that counts how often each key was added. A key stays in the set until it was removed equally often. */
 class Counter {
   private readonly counts = new Map<string, number>();
 

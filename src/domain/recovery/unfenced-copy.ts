@@ -6,17 +6,23 @@ import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
-// A copy without a fence, from the last replica to which a compute still streams ("A compute's survivor" in
-// docs/internals/recovery.md). Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive.
-// A listed connection does not prove that: a safekeeper lists a compute whose machine has died as streaming for ten
-// more minutes. But a living compute sends a message every second, which a probe can detect.
+// A copy without a fence, from the last replica to which a compute still streams ("A compute's survivor" in docs/internals/recovery.md).
+// Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive. A safekeeper's list of connections does not
+// prove that, because a compute whose machine has died stays in it for ten more minutes. But a living compute sends a message every second,
+// which the test in horizon-probe.ts detects.
 
 /** A safekeeper flushes once a second, so if committed WAL is still arriving, its commit_lsn moves within this time. */
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
-/** The first probe has a short timeout, because it holds up other timelines. Probes after a failed one wait longer. */
+/**
+ * The timeout of the first test whether the compute is alive. It is short, because other timelines wait meanwhile. After a failed test,
+ * `HEARTBEAT_TIMEOUT_MS` applies.
+ */
 const FIRST_PROBE_MS = 1_200;
-/** The number of failed probes is limited, because the storage broker could undo every probe before the compute answers it. */
+/**
+ * After this many failed tests in a row, the compute counts as dead. A test lowers `peer_horizon_lsn` and waits for the compute to raise
+ * it. If the storage broker raises it first, the test proves nothing, and without a limit it could be repeated for ever.
+ */
 const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
@@ -62,8 +68,9 @@ export function planUnfencedCopy(
 }
 
 /**
- * Whether the survivor has all of the compute's commits: probes were answered for `LEVEL_MS` while its commit_lsn stood
- * still. A compute sends its WAL before a heartbeat, so any missing commit would have moved commit_lsn.
+ * Whether the last intact replica has all of the compute's commits. That is so if the compute was proven to be alive over `LEVEL_MS`,
+ * while the replica's commit_lsn stood still. A compute sends its WAL before any heartbeat, so a missing commit would have moved
+ * commit_lsn.
  */
 function isLevelWithCompute({ memory }: PlanInput, { id }: Witness): boolean {
   const heard = memory.positions.get(id)?.heard;
@@ -86,8 +93,8 @@ function dueProbe({ memory, nowMs }: PlanInput, { id, status }: Witness): Probe 
 }
 
 /**
- * Whether the quorum is lost, and every remaining replica lists the compute that wrote it as streaming. That compute
- * may still be dead.
+ * Whether the quorum is lost, and every remaining replica reports that the compute which wrote its last WAL is still streaming. That does
+ * not prove that the compute is alive.
  */
 export function hasStreamingSurvivor(members: Members, replicas: readonly Replica[]): boolean {
   return (

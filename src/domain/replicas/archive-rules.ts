@@ -4,11 +4,11 @@ import { formatLsn, INVALID_LSN } from '../lsn.ts';
 import type { Generation } from '../membership.ts';
 import type { TermHistory } from '../term.ts';
 
-// Decides whether an archive may replace a lost replica, instead of a copy from the donor. The archive may be of any
-// age and from any member. Its log must not end before the donor's log at the final read, because only then does it
-// have everything that the copy would have had. Each rule returns its objection, or undefined.
+// Decides whether an archive (a saved copy of a replica) may replace a lost replica, instead of a fresh copy from the donor. The archive
+// may be of any age and from any member. Its WAL must not end before the donor's WAL at the last read, because only then does it have
+// everything that a fresh copy would have. Each check returns why it refuses the archive, or undefined.
 
-/** Facts that the archive's own content proves. */
+/** The end of the WAL, the terms and the generation of an archived replica, as read from the archive itself. */
 export interface ArchivedReplica extends LogEnd {
   readonly termHistory: TermHistory;
   readonly generation: Generation;
@@ -22,7 +22,7 @@ export interface ComparedDonor extends LogEnd {
   readonly generation: Generation;
 }
 
-/** Objects if the archive's log ends before `witness`, the end of the most advanced witness's log. */
+/** Returns an error message if the archive's WAL ends before `witness`, which is the end of the most advanced witness's WAL. */
 export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: SafekeeperId): string | undefined {
   if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
   return (
@@ -36,7 +36,7 @@ export function refuseArchive(archive: ArchivedReplica, donor: ComparedDonor): s
   return archiveBehind(archive, donor, donor.id) ?? otherHistory(archive, donor);
 }
 
-/** Objects if the archive and the peers belong to different histories. */
+/** Returns an error message if the archive may belong to another history than the peers' replicas. */
 function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
   if (archive.generation > donor.generation) {
     return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;

@@ -33,8 +33,8 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
 }
 
 /**
- * Marks witnesses as hollow if they contradict the baseline, or if too many of them lack its last commit. `voters` are
- * the members that elect a leader.
+ * Marks witnesses as hollow if they contradict the baseline, or if too many of them lack its last commit. `voters` are the members that
+ * vote in a compute's election.
  */
 export function judgeByBaseline(
   baseline: Baseline | undefined,
@@ -50,9 +50,9 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // A replica stays a witness even if it begins later than the baseline or has an older generation, as long as another witness
-  // has neither flaw. The later start may come from a compute that has refilled it, and the newest configuration may be about to
-  // reach it.
+  // A replica stays a witness even if it begins later than the baseline or has an older generation, as long as another witness has neither
+  // flaw. Both flaws can be harmless: a replica that a compute has filled again reports a later start, and the newest configuration may
+  // just not have arrived yet.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
   // A majority once had the baseline's last commit. So if too many witnesses lack it, they cannot all be merely
@@ -66,16 +66,16 @@ export function judgeByBaseline(
 }
 
 /**
- * Extends the baseline by what the witnesses have committed since, and judges the replicas again by the result. That is
- * needed because witnesses may contradict each other after the baseline's old end.
+ * Extends the baseline by the witnesses' newer commits, and then compares the replicas with it again. The second comparison is needed
+ * because witnesses may contradict each other in the newly added WAL.
  */
 export function extendBaseline(
   known: Baseline | undefined,
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  // While a history that replaced another awaits a person's acceptance, none of its replicas is a witness. Its commits
-  // are still tracked, because they can be lost like any others.
+  // When Neon has replaced the stored history by another, the new history's replicas are no witnesses until a person accepts the loss. The
+  // baseline follows their commits all the same, because those can be lost like any others.
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>
@@ -104,15 +104,15 @@ export function extendBaseline(
   };
 }
 
-/** The log's last fingerprint within the history. A fingerprint of WAL that a later term has replaced is left out. */
+/** The log's last fingerprint in the WAL that it shares with `history`. Its later WAL may have been overwritten in a later term. */
 function soundFingerprint(history: History, log: Log) {
   return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);
 }
 
 /**
- * Stores in the baseline what all members have in common. `witnesses` must be all members. The timeline's start LSN becomes
- * unknown if they disagree on it. That can happen between a replica that an old version of Neon has created, which did not store
- * the start, and a replica that a compute has refilled.
+ * Stores in the baseline the start LSN, the commit position and the generation that all members have. `witnesses` must be all members.
+ * The start LSN becomes unknown if they disagree on it. That can happen if an old version of Neon, which did not store the start, has
+ * created one replica, and a compute has created another replica again.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);

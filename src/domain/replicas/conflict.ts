@@ -16,20 +16,21 @@ import {
   writerAt,
 } from '../history/history.ts';
 
-// Finds and resolves conflicts ("Two histories" in docs/internals/histories.md). If two logs have committed different
-// WAL at one position, commits are lost. Neither a higher term nor a majority says which of the two the pageserver has.
-// So the baseline is cut back to where they diverge.
+// Finds and resolves conflicts ("Two histories" in docs/internals/histories.md). In a conflict, two replicas have committed different WAL
+// at the same LSN, so the commits of one of them will be lost. Neither a higher term nor a majority says which WAL the pageserver has. So
+// the baseline is cut back to the LSN at which the two diverge.
 
-/** A WAL record's link to the previous record (`xl_prev`) ends at most this many bytes after the previous record. */
+/** A WAL record's link to the previous record (`xl_prev`) lies within this many bytes after the end of that previous record. */
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * Looks for a conflict in these logs that nobody has decided yet, and returns the baseline cut back to it.
+ * Looks for two committed histories between which nobody has decided yet, and returns the baseline cut back to where they diverge.
  *
- * A later history that contradicts the baseline is normally no conflict. Its replicas are just hollow, and because they are a
- * majority, the timeline has no quorum. It is a conflict in two cases. First, a repair would be possible all the same
- * (`mayRepair`). Second, the pageserver's position is at the end of the later history, and before the end of the baseline's. The
- * second case also applies to a history that was replaced, because a pageserver can return to it after a crash.
+ * A history of a later term that contradicts the baseline is normally not treated as such a conflict. Its replicas count as hollow, and
+ * because they are a majority, the timeline has no quorum and nothing is overwritten. There are two exceptions. First, there are enough
+ * witnesses for a repair all the same (`mayRepair`). Second, the pageserver seems to follow that history: its position is at the end of
+ * it, and before the end of the baseline. The second exception also applies to a history that Neon has already replaced, because a
+ * pageserver can return to it after a crash.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -74,8 +75,8 @@ function conflictWithPageserver(
 }
 
 /**
- * The fork if the pageserver lacks a commit of the baseline's own history. The two histories diverge no later than the
- * last election before that commit.
+ * Where the pageserver's history diverges from the baseline, if the pageserver has other WAL in place of one of the baseline's commits.
+ * The exact LSN is unknown, so the start of the term that wrote that commit is taken.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -90,9 +91,9 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Where a log with the baseline's history would have diverged from a pageserver at `ingestedLsn`: at the last election
- * before that LSN. The log's first election counts too, because a compute may have begun the timeline again while no operator was
- * watching. Undefined if there is no such election, or if the log has no commits after that LSN.
+ * Assuming that a pageserver at `ingestedLsn` has another history than this log, where the two diverge: at the start of the log's last
+ * term before that LSN. That may be the log's first term, because a compute may have begun the timeline again while no operator was
+ * watching. Undefined if there is no such term, or if the log has no commits after that LSN.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -111,8 +112,8 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
 }
 
 /**
- * Whether the pageserver may have the history of another of these logs, and not the survivor's. That is possible only
- * while it has not read all of the survivor's commits.
+ * Whether the pageserver may have followed a replica with another history than the survivor's. That is possible only while the pageserver
+ * has not read all of the survivor's commits.
  */
 export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
   const { highestLsn } = ingested;
@@ -133,8 +134,8 @@ function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
 }
 
 /**
- * Whether a person has already decided this fork. A fork exactly at the decision's LSN may be a new one, between two
- * computes that were both elected after the decision.
+ * Whether a person has already chosen between the two histories that diverge at `fork`. If they diverge exactly at the LSN of that
+ * decision, the conflict may be a new one, between two computes that were both elected after the decision.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -159,10 +160,7 @@ function cutBack(
   };
 }
 
-/**
- * Whether the log has commits that a later term has overwritten in the baseline's history, and that no person has given
- * up.
- */
+/** Whether the log has commits in whose place the baseline has WAL of a later term, and no person has given those commits up yet. */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   const fork = forkFrom(known, log);
   if (fork === undefined || isDecided(known, fork, true)) return false;
@@ -189,10 +187,10 @@ export function followConflict(
 }
 
 /**
- * The baseline with which a rescue would resolve a conflict. It keeps the history that has the pageserver's last
- * commit, or else the one at whose end the pageserver stands, because a pageserver reads all that it can. If neither
- * decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on from the
- * pageserver.
+ * The baseline with which a rescue would choose between two histories. It keeps the history that has the pageserver's last commit.
+ * Failing that, it keeps the history that ends at the pageserver's position, because a pageserver reads all WAL that it can get. If
+ * neither test decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on from the
+ * pageserver's data.
  */
 export function proposeHistory(
   known: Baseline | undefined,
@@ -221,8 +219,8 @@ export function proposeHistory(
 }
 
 /**
- * The baseline's terms, without the one that {@link proposeHistory} may have made up. A seed with the made-up term
- * would restart the walproposer of a compute whose history is given up.
+ * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed must not get the made-up term: that would
+ * restart the walproposer of a running compute whose history is given up.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
@@ -231,8 +229,8 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
 
 interface Side {
   /**
-   * The end of this history's known commits. While its compute runs, the value stays as it was first read. Otherwise
-   * each commit would change the id of the rescue plan.
+   * The end of this history's known commits. While a compute writes to this history, the value is not updated, because each commit would
+   * otherwise change the id of the rescue plan that a person has to accept.
    */
   readonly endLsn: Lsn;
   /** The most advanced replica that has this history. */
@@ -244,7 +242,7 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
   return conflict.map(({ term, lsn: firstLsn }, at) => {
     const own = logs
       .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
-      // If one term wrote both histories, the baseline's fingerprint tells them apart: it matches the second one.
+      // If both histories were written in the same term, the baseline's fingerprint tells them apart: it matches only `conflict[1]`.
       .filter((each) => !areTwins || continuityOf(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };

@@ -9,14 +9,14 @@ import { type Baseline, baselineFrom } from '../history/record.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// Remembers commits that only the pageserver has shown ("The pageserver's position" in docs/internals/histories.md). Replicas
-// that end before the pageserver's position are hollow. But a crash can take the pageserver back to an earlier position, and
-// those replicas would then look healthy again. So the operator stores that they *owe* that position, as if they had committed
-// it. The baseline itself cannot be extended to it, because the terms of that WAL are unknown.
+// Remembers commits that the pageserver has, but no replica ("The pageserver's position" in docs/internals/histories.md). Replicas that end
+// before the pageserver's position are hollow. But a crash can take the pageserver back to an earlier position, and those replicas would
+// then look healthy again. So the operator stores that position as the *owed* LSN, which the replicas have to reach as if they had
+// committed it. The baseline itself cannot be extended to that LSN, because the terms of that WAL are unknown.
 
 /**
- * The LSN that the replicas owe: a commit that the pageserver or a `peer_horizon_lsn` shows, but that neither the
- * baseline nor any replica reaches. Undefined while the timeline has a quorum.
+ * An LSN that is known to be committed, from the pageserver or a `peer_horizon_lsn`, but that neither the baseline nor any replica
+ * reaches. Undefined while the timeline has a quorum.
  */
 export function findOwedLsn(
   { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
@@ -25,24 +25,25 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Add no owed LSN if no pageserver is known, because a person could then not accept the loss by a rescue.
+  // Find no new LSN while the pageserver's position is unknown. The replicas would be hollow until a rescue, which needs that position.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
 }
 
 /**
- * The furthest commit that the replica knows of. Through the storage broker, even an old disk learns in
- * `peerHorizonLsn` what all members once had. That value is ignored while a compute is connected, because the compute
- * also sends that WAL.
+ * The furthest commit that the replica knows of. That may be its `peerHorizonLsn`, because through the storage broker even a rolled-back
+ * replica learns how far all members once were. That value is ignored while a compute is connected, because the compute will send the
+ * missing WAL too.
  */
 export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
   return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /**
- * Keeps `shownLsn` in the baseline while a member does not respond, so that the member is compared with it when it
- * returns. The LSN is not stored as that member's own position, because one member alone may merely lag.
+ * `shownLsn` is a known commit that no responding replica reaches. This stores it in the baseline while a member does not respond, so
+ * that the member is compared with it when it returns. The LSN is not stored as that member's own position, because one member alone may
+ * merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -56,7 +57,10 @@ function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: reado
   return ends.reduce(maxLsn, known?.endLsn ?? INVALID_LSN) < position;
 }
 
-/** Counts the owed commits as replaced in the baseline, if a compute was elected at an LSN before their end. */
+/**
+ * Notes in the baseline that commits were overwritten, if the replicas lacked commits that the pageserver once had, and a new compute has
+ * begun to write in their place.
+ */
 export function withForgottenCommits(
   known: Baseline | undefined,
   { observation, recorded, ingested }: Pick<PlanInput, 'observation' | 'recorded' | 'ingested'>,
@@ -81,8 +85,8 @@ export function withForgottenCommits(
 }
 
 /**
- * The baseline's term, if the replica's own last term may be from after the loss; otherwise undefined. The replica's term is from
- * after the loss if a compute was waiting for the members, and was elected before the operator first reads them.
+ * The last term before the loss, taken from the baseline; undefined if the replicas' stored terms can be used for that. They cannot if a
+ * compute was waiting for the members, because it may have been elected in a new term before the operator read them again.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
@@ -93,8 +97,8 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the owed commits. It then accepts only WAL that continues them, and so tells the
- * histories apart by itself.
+ * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, it accepts only WAL that continues them,
+ * and so cannot follow another history.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

@@ -17,9 +17,8 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether a compute has filled the replica past the pageserver's position, and it is still unproven that this WAL
- * continues the pageserver's. There are two proofs: the replica has the pageserver's last commit, or the pageserver
- * reads more WAL.
+ * Whether a compute has sent the replica WAL beyond the pageserver's position, and it is still unproven that this WAL has the
+ * pageserver's history. Either of two facts proves that: the replica has the pageserver's last commit, or the pageserver reads more WAL.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -32,13 +31,13 @@ export function awaitsPageserver(
   // The pageserver reads only committed WAL, so only the replica's commit position matters.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // Wait for proof if the replica was hollow at the last read. Also wait if a compute streams to it, because it may have been
-  // created and filled between two reads. A streaming compute is no reason to wait if the member was unreachable, because that
-  // member's own disk may have come back.
+  // Proof is needed if the replica was hollow at the last read. It is also needed if a compute streams to the replica, which that compute
+  // may have created and filled between two reads. The exception is a member that was unreachable when the loss was found, because it may
+  // have come back with its own disk.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 
-/** Marks witnesses as hollow while {@link awaitsPageserver} holds for them. */
+/** Marks a witness as hollow while it is unproven that the WAL which a compute has sent it continues the pageserver's WAL. */
 export function judgeByShortfall(
   ingested: Ingested | undefined,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
@@ -63,8 +62,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  // Only witnesses that are behind are counted. A replica that is already hollow may have been in the majority that had
-  // the WAL, so the others may still merely lag.
+  // Count only the witnesses that are behind the pageserver, and not hollow replicas. A hollow replica may have been in the majority that
+  // committed the WAL, and then a witness that lacks this WAL may merely lag.
   if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
@@ -75,9 +74,9 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
 }
 
 /**
- * Whether the timeline may just be new: no replica has WAL, and the pageserver has nothing after its last upload. A
- * compute begins a new timeline at the pageserver's position. But any WAL after the last upload must have come from
- * replicas.
+ * Whether the timeline may just be new, and has lost nothing: no replica has WAL, and the pageserver has nothing after its last upload.
+ * Empty replicas are normal then, because a compute begins a new timeline at the pageserver's position. But if the pageserver has WAL
+ * after its last upload, that WAL must have come from replicas.
  */
 function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
   // If a restarted operator has not read the pageserver yet, a stored rescue plan (`shortfall`) shows that the timeline

@@ -76,8 +76,8 @@ export function planRefill(
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
-  // Check the witnesses' terms, because a remembered fence may have reached no member: its recovery may have yielded to
-  // an election, or the operator may have lost its network.
+  // Check that the witnesses really have the fence's term. A remembered fence may have reached no member: the operator may have put it off
+  // because an election was running, or may have lost its network.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && areBehind(fence, witnesses)) {
@@ -90,8 +90,9 @@ export function planRefill(
     // not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // If the hollow replica can vote, fence only when every witness has all committed WAL, so that no election loses any.
-  // If it cannot vote, do not wait for that: on a busy timeline a later read nearly always shows a later commit.
+  // If the hollow replica can vote, raise the fence only when every witness has all committed WAL, so that the election after the fence
+  // cannot lose a commit. If it cannot vote, do not wait for that. On a busy timeline the witnesses would hardly ever look level, because
+  // each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
@@ -112,17 +113,16 @@ function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): bool
 }
 
 /**
- * Whether the hollow replica is the only bad one: all other members are witnesses that can elect a leader by
- * themselves, and no change of members is under way.
+ * Whether the hollow replica is the only bad replica: all other members are witnesses, they are a majority without it, and no migration
+ * is under way.
  */
 function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
   return sets.length === 1 && replicas.length > 2 && replicas.filter((replica) => !isWitness(replica)).length === 1;
 }
 
 /**
- * Whether every other member has the log of a leader that was elected after the fence. Each of them then has everything
- * that the lost replica ever acknowledged. Later commits reach all of them too, because the hollow replica acknowledges
- * nothing.
+ * Whether every witness has WAL from a compute that was elected after the fence. Each witness then has everything that the lost replica
+ * ever acknowledged. Later commits reach all witnesses too, because the hollow replica acknowledges nothing.
  */
 function areBehind(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);

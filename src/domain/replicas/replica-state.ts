@@ -18,8 +18,8 @@ export interface Replica {
   readonly id: SafekeeperId;
   readonly state: ReplicaStateKind;
   /**
-   * The replica's status, if it returned one. It is kept for hollow and damaged replicas too, because their terms still
-   * count.
+   * The replica's status, if it returned one. It is kept for hollow and damaged replicas too, because a fence has to be higher than their
+   * terms as well.
    */
   readonly status: ReplicaStatus | undefined;
   /** A message that says why the replica is not `Present`; empty if it is. */
@@ -122,8 +122,8 @@ function judge(
 }
 
 /**
- * Replicas that may look hollow or detached only because the WAL advanced between two reads. Read them again before judging, or a
- * busy timeline raises false alarms.
+ * The replicas that may seem to be hollow or to lag only because they were read before their peers, and the WAL advanced in between. The
+ * caller reads them again, or a busy timeline would raise false alarms.
  */
 export function readTooEarly(observation: Observation): SafekeeperId[] {
   const readings = [...observation.values()];
@@ -151,10 +151,9 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
 }
 
 /**
- * Says how the replica went back since an earlier read, if it did: an older disk was put back, or it was lost and
- * created again. The commit position is compared first, because no leader undoes a commit. The term and the start of
- * the log may look unchanged, because a compute that has been elected several times gives a new replica its current
- * term and the start of its own log.
+ * Says how the replica went back since an earlier read, if it did. That happens when an older disk was put back, or when the replica was
+ * lost and created again. The commit position is compared first, because committed WAL is never truncated. The term and the start LSN may
+ * look unchanged even in a new replica, because a compute gives it the current term and may give it the old start LSN.
  */
 function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
   if (before === undefined) return undefined;

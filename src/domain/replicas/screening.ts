@@ -4,9 +4,9 @@ import type { Generation } from '../membership.ts';
 import type { Term } from '../term.ts';
 import type { Positions } from './timeline-facts.ts';
 
-// One replica's entry in a safekeeper's summary of all its timelines. Reading the summary costs far less than reading
-// each status. But it lacks the term history, and its parts are read at different moments. So it only selects the
-// timelines whose statuses are read early, and decides nothing.
+// One replica's entry in a safekeeper's summary of all its timelines. Reading the summary costs far less than reading each status. But the
+// summary lacks the term history, and its parts are read at different moments. So the operator uses it only to choose the timelines whose
+// full status it reads early.
 
 export interface ReplicaSummary {
   readonly generation: Generation;
@@ -16,8 +16,8 @@ export interface ReplicaSummary {
 }
 
 /**
- * Compares a summary with the last known position. `Advanced` means that the replica has only taken more WAL from the
- * same leader.
+ * Compares a replica's entry in the summary with its last known position. `Advanced` means that the replica has more WAL, in the same
+ * term, and nothing else has changed.
  */
 export function compareSummary(
   { baseline, replicas }: Positions,

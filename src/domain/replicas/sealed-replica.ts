@@ -10,8 +10,8 @@ import type { Replica } from './replica-state.ts';
 // its safekeeper restarts.
 
 /**
- * The plan for a sealed replica; undefined for any other. Call it only when `restore` would be able to copy.
- * `acceptedLoss` is a proposal's id.
+ * The plan to replace a sealed replica by a restart of its safekeeper; undefined if the replica is not sealed. Call it only when
+ * `restore` would be able to copy. `acceptedLoss` is the id of a person's decision that lets `restore` copy although the quorum is lost.
  */
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
@@ -39,9 +39,10 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Plans the restart of a sealed member while a compute streams to the only survivor. This happens when two pods could not reach
- * each other, and both sealed their replicas. The restart lets commits go on, if `restore` finds the compute alive. There is no
- * such plan if the compute has left a probe unanswered, or if a person has accepted a loss, because that copy needs no compute.
+ * Plans the restart of a sealed member while a compute streams to the only intact replica. This happens when two pods could not reach
+ * each other, and both sealed their replicas. After the restart `restore` copies the intact replica, if it finds the compute alive. There
+ * is no such plan if the compute has already failed that test. Nor is there one if a person has accepted a loss, because the copy then
+ * needs no compute.
  */
 export function planSealedBesideSurvivor(
   input: PlanInput,
@@ -54,13 +55,13 @@ export function planSealedBesideSurvivor(
   return untried.flatMap((each) => planSealed(input, each) ?? [])[0];
 }
 
-/** A sentence for a timeline that no member has; empty unless it is sealed. */
+/** A sentence to add to the message about a timeline that no member has. It says that the timeline is sealed, and is empty otherwise. */
 export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
   const isSealed = sealsOf(input).size > 0;
   return isSealed ? ' It is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';
 }
 
-/** A sentence for the proposal of a forced copy; empty unless a person has to lift a seal first. */
+/** A sentence to add to the advice about `force-donor`; empty unless a person has to remove a seal first. */
 export function describeLifting(input: Pick<PlanInput, 'observation'>, recipient: SafekeeperId): string {
   return sealsOf(input).get(recipient) === 'Unmanaged'
     ? ` First stop the timeline's computes and lift the seal on safekeeper ${recipient} (docs/guides/restore.md#seals).`

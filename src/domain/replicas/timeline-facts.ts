@@ -55,7 +55,8 @@ export interface MemberFacts {
 }
 
 /**
- * For a replica that is gone, only its commit position is kept. Whatever replica appears in its place is judged afresh.
+ * The stored position of a member's replica. Of a lost replica only the commit position is kept, so that a new replica in its place is
+ * not compared with the old one's term and end.
  */
 export type KnownPosition = RecordedReplica | Pick<RecordedReplica, 'commitLsn'>;
 
@@ -104,7 +105,7 @@ export function recall(
   return { recorded, baseline, committedLsn };
 }
 
-/** Updates the member facts from a judged observation. The facts about replacements are not changed here. */
+/** Updates the stored facts about the members from the latest read of the replicas. The facts about replacements are not changed here. */
 export function learnMemberFacts(before: MemberFacts, { plan, members, replicas }: Planned): MemberFacts {
   const idsOf = (fits: (replica: Replica) => boolean) => replicas.filter(fits).map(({ id }) => id);
   const hasGeneration = (members?.membership.generation ?? 0) > 0;
@@ -120,8 +121,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {
     ...before,
-    // Keep the last members of a timeline with a replaced member. Once `spec.replace` names another successor, nothing
-    // else shows which safekeeper took that place.
+    // If the members are unknown now and a member was replaced, keep the last known members. If somebody changes the successor in
+    // `spec.replace`, only this list still shows which safekeeper has already taken the replaced member's place.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -134,8 +135,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
- * How much committed WAL a member had when it was last read. A restart makes a safekeeper forget its last commit position. But WAL
- * that the baseline's term wrote is committed up to the baseline's end.
+ * How much committed WAL a member had when it was last read. Its own commit position may be too low, because a safekeeper forgets the
+ * latest value when it restarts. So if its last WAL is of the baseline's term, all its WAL up to the baseline's end counts as committed.
  */
 export function committedOn(known: KnownPosition | undefined, baseline: Baseline | undefined): Lsn | undefined {
   if (known === undefined || !('term' in known) || known.lastLogTerm !== baseline?.term) return known?.commitLsn;
@@ -143,15 +144,15 @@ export function committedOn(known: KnownPosition | undefined, baseline: Baseline
 }
 
 /**
- * How far a pageserver can read the timeline. A safekeeper serves only WAL that it knows to be committed. A crash makes it forget its
- * last commits, until a compute is elected again.
+ * How far a pageserver can read the timeline. A safekeeper serves only WAL that it knows to be committed. After a crash it still has its
+ * WAL, but does not know that the last part is committed until a compute is elected again.
  */
 export function readableLsn({ baseline, replicas }: Positions): Lsn {
   const commits = [...replicas.values()].map(({ commitLsn = INVALID_LSN }) => commitLsn);
   return minLsn(baseline?.endLsn ?? INVALID_LSN, commits.reduce(maxLsn, INVALID_LSN));
 }
 
-/** Updates the baseline and the replicas' positions from a judged observation. */
+/** Updates the baseline and the replicas' stored positions from the latest read of the replicas. */
 export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, givenUpLsn?: Lsn): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
@@ -185,8 +186,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
 }
 
 /**
- * The log's commit position, without the commits that a person has given up. A replica that awaits its repair still has
- * those, but the replica that replaces it must not be expected to.
+ * The commit position to store for a replica, without the commits that a person has given up. The replica may still have those commits
+ * until it is repaired. If they were stored, the copy that replaces it would look hollow.
  */
 function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
   if (baseline?.decidedLsn === undefined) return log.commitLsn;
@@ -195,8 +196,9 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 }
 
 /**
- * Stores the owed LSN, usually the pageserver's position, as the commit position of a hollow replica that has all of
- * the baseline. The replica then stays hollow until it gets there, or until a person gives that WAL up.
+ * If a hollow replica has all of the baseline, but a later LSN is known to be committed, stores that LSN as the replica's commit
+ * position. The LSN is usually the pageserver's position. The replica then stays hollow until its WAL gets there, or until a person gives
+ * that WAL up.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
@@ -215,7 +217,10 @@ export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }
 
-/** Whether a person has forced a donor. A rescue's copy does not count, because a rescue sets the baseline itself. */
+/**
+ * Whether the plan is a copy that a person has allowed with `force-donor`. A rescue's copy does not count, because a rescue sets the
+ * baseline itself.
+ */
 function isForced(plan: Plan): boolean {
   const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';
   const decision =
@@ -241,16 +246,16 @@ export function migrateBaseline(
 ): Baseline {
   const read = [...replicas].filter((position) => 'term' in position);
   const endLsn = read.reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), stored.commitLsn);
-  // Without a stored replica the last term is unknown. Use the highest possible term, so that no log counts as a later
-  // history.
+  // If no replica's position is stored, the last term is unknown. Use the highest possible term, so that no replica seems to have
+  // overwritten the baseline's WAL in a later term.
   const term =
     read.length === 0 ? termAbove(INITIAL_TERM, 2n ** 64n) : read.map((each) => each.lastLogTerm).reduce(maxTerm);
   return { ...stored, endLsn, term, terms: [], readAtMs: 0 };
 }
 
 /**
- * Whether the stored positions agree with the pageserver's: every replica reached the pageserver when it was last read,
- * and the pageserver has all known commits. The replicas then need not be read again for this comparison.
+ * Whether the stored positions agree with the pageserver's position: no replica was behind the pageserver when it was last read, and the
+ * pageserver has all known commits. The replicas then need not be read again for this comparison.
  */
 export function isExplained(
   { baseline, replicas }: Positions,

@@ -78,8 +78,8 @@ function repairOf({ id }: Replica, members: BadReplica['members'], origin?: BadR
 }
 
 /**
- * Why a compute could create the empty replica. Undefined if the replica has the timeline's configuration, because it
- * is then an old replica that was put back, and no compute has created it.
+ * Why a compute was able to create this hollow replica, for the advice on how to prevent that. Undefined if the replica has the
+ * timeline's membership configuration: it is then an old replica that was put back, and no compute has created it.
  */
 function originOf(hollow: Replica, members: Members): BadReplica['origin'] {
   if (members.membership.generation === 0) return 'NoGenerations';

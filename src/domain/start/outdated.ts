@@ -42,9 +42,8 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 }
 
 /**
- * Whether a replica that was sealed as outdated is the best one left, now that a person has accepted a loss. That is so
- * if it has more of the baseline's history than the rescue's seed and every peer, and no peer has gone on with other
- * WAL.
+ * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted a loss. That is so if
+ * it has more of the baseline's history than the rescue's seed and every peer, and no peer has gone on with another history.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;

@@ -25,8 +25,7 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // Do not call it a leftover if the storage broker knows of another safekeeper that has the timeline, and that was not
-  // asked.
+  // The timeline is no leftover if, according to the storage broker, it is also on a safekeeper that was not asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;

@@ -2,13 +2,14 @@ import type { SafekeeperId } from '../ids.ts';
 import type { Observation } from '../observation.ts';
 import type { ReplicaStateKind } from '../replicas/replica-state.ts';
 
-// "Complete or sealed" in docs/internals/starts.md: when a stopped safekeeper may start, and what must not vote then.
+// Decides when a safekeeper may start although `restore` has not completed all timelines, and which of them must then be sealed ("Complete
+// or sealed" in docs/internals/starts.md).
 
 /** What the disk has of a timeline that `restore` could not make complete. */
 export type OwnState =
   | 'Missing'
   | 'Sealed'
-  /** The replica has lost votes or the end of its log: it is hollow, or its control file or last segment is bad. */
+  /** The replica may have forgotten a vote or lost its last WAL: it is hollow, or its control file or last segment is bad. */
   | 'Unfit'
   /**
    * The replica knows its votes and where its log ends, but its older WAL is damaged, or somebody wants it replaced.
@@ -43,8 +44,9 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // A doubted replica cannot lose a commit by voting, so it is sealed only if it will soon be replaced. It may even
-    // be the best replica there is: all members may have the same damage, or all may have been asked to repair at once.
+    // This replica has its votes and its last WAL, so its vote cannot lose a commit. It is therefore sealed only if it will soon be
+    // replaced. It may even be the best replica there is: all members may have the same damage, or a repair may have been requested for all
+    // at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     // Do not seal if `fencing` delays the copy until no compute is connected. That wait can last for hours, and the other
@@ -55,11 +57,10 @@ export function mustSeal(
   // again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // A missing timeline with generations is sealed only if other members may have lost it too. Otherwise a seal is not
-  // needed: a replica that a compute creates again lacks the generation, and can vote only together with another such
-  // replica. And a seal has a cost: the operator can pull a missing replica, but has to restart the pod for a sealed
-  // one.
-  // Once the quorum is lost, the operator pulls nothing by itself, and two such replicas could elect a compute.
+  // With generations, a missing timeline is sealed only if other members may have lost it too. If a compute creates the replica again, that
+  // replica lacks the generation, and could win an election only together with a second such replica. So for a single loss a seal is not
+  // needed, and it has a cost: the operator can pull a missing replica, but has to restart the pod for a sealed one. After a lost quorum a
+  // seal is always needed, because the operator then pulls nothing by itself, and there may be two such replicas.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
@@ -101,18 +102,16 @@ export interface Hearsay {
   /** `holderCount`: peers that have listed at least one timeline. `otherCount`: all other peers. */
   readonly holderCount: number;
   readonly otherCount: number;
-  /**
-   * Whether the list of timelines is complete: every peer that has a disk was read, or the list comes from elsewhere.
-   */
+  /** Whether all peers that might have timelines have listed them. */
   readonly isComplete: boolean;
   /** Whether the operator knows that there are timelines, but has not named them all. */
   readonly expectsTimelines: boolean;
 }
 
 /**
- * Whether `restore` knows every timeline that belongs on an empty disk. That matters because an unknown timeline cannot
- * be sealed. A timeline usually has three members, so as long as at most one peer is unreachable or empty, another peer
- * lists the timeline.
+ * Whether `restore` knows every timeline that belongs on an empty disk. That matters because an unknown timeline cannot be sealed. A
+ * timeline usually has three members, so two peers have it. If at most one peer is unreachable or empty, the timeline is therefore on
+ * some peer's list.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
   // No peer has a timeline. If the operator expects some, wait: wrong volumes are more likely than three lost disks.
