@@ -27,11 +27,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Resumed: { todo: undefined },
   ReplicaLost: {
     todo: 'Do nothing while Stalled is False: the operator restores the replica.',
-    more: 'Leave the other safekeepers alone until the replica is restored, because another lost disk may lose commits.',
+    more: 'Leave the other safekeepers alone until the replica is restored, because commits may be lost if a second disk is lost.',
   },
   ReplicaUnreachable: {
-    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate.',
-    more: prose`Nothing is restored in its place, because its disk may be intact. If it is gone for good, ${link('give it a new disk', '../guides/dead-nodes.md')}.`,
+    todo: 'Bring the safekeeper back: check its pod, its node, the network and its certificate.',
+    more: prose`The operator does not replace an unreachable safekeeper’s replicas, because its disk may be intact. If the disk is gone for good, ${link('give the safekeeper a new one', '../guides/dead-nodes.md')}.`,
   },
   GracePeriod: { todo: undefined },
   WaitingForWitnesses: {
@@ -51,11 +51,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Restarting: {
     todo: 'Do nothing, and stop no other safekeeper.',
-    more: 'After two minutes the stopped safekeeper counts as unreachable, and gets a warning.',
+    more: 'After two minutes the stopped safekeeper counts as unreachable, and the operator warns about it.',
   },
   Queued: {
     todo: 'Nothing.',
-    more: prose`${code('spec.recovery.maxConcurrent')}, ${code('maxPerRecipient')}, ${code('maxPerDonor')} and ${code('maxRate')} of the cluster limit the copies.`,
+    more: prose`${code('spec.recovery.maxConcurrent')}, ${code('maxPerRecipient')}, ${code('maxPerDonor')} and ${code('maxRate')} of the cluster limit how many copies run at once, and how fast they start.`,
   },
   Migrating: {
     todo: 'Nothing.',
@@ -66,7 +66,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   RetryBackoff: { todo: 'Do nothing yet. The message has the error of the last attempt.' },
   CommitsWaiting: {
     todo: prose`Do nothing while Stalled is False. After the grace period the operator restores this timeline first, ignoring ${code('spec.recovery.maxRate')}.`,
-    more: 'If the condition Stalled is True, remove the cause that it names. Then find out why the other member lags: its disk, or its connection to the compute.',
+    more: 'If the condition Stalled is True, remove the cause that it names. Then find out why a remaining member lags behind the compute: check its disk, and its connection to the compute.',
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
@@ -75,7 +75,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecoveryKeepsFailing: {
     todo: 'Remove the cause that the message names.',
-    more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
+    more: 'Check that the recipient reaches its peers: it makes the copy with its own token and certificates, not with the operator’s. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
   },
   RecoveryProposed: { todo: 'Approve the proposed recovery if you agree with it.' },
   ApprovalNeeded: {
@@ -92,42 +92,42 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: prose`No commit is known to be lost unless ${code('QuorumIntact')} is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.`,
+    more: prose`No commit is known to be lost unless ${code('QuorumIntact')} is False, so do not use ${code('force-donor')}. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',
-    more: prose`Bring the disks back if you can. Otherwise ${link('rescue the timeline', 'lost-timelines.md')}, which then goes on from the pageserver under its old id.`,
+    more: prose`Bring the disks back if you can. Otherwise ${link('rescue the timeline', 'lost-timelines.md')}. The timeline then keeps its id, and goes on from the data that the pageserver has.`,
   },
   Retired: {
     todo: 'Start no compute on this timeline.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: only this object stores that the timeline is retired, unless the timeline is a branch whose branch point was lost.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object the operator forgets that the timeline is retired, unless the timeline is a branch whose branch point was lost.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
-    more: prose`The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.`,
+    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
   },
   BranchInDoubt: {
-    todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message.',
+    todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
     more: prose`See ${link('branches in doubt', 'lost-timelines.md#branches-in-doubt')}.`,
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute refills it.`,
-    more: prose`With ${code('injectRestore')} the operator restarts the pod to do that. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
+    more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. Computes do not create lost replicas again, empty, if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
+    more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
   },
   ReplicaCorrupt: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the cause is only an interrupted copy, the safekeeper loads the replica at its next start.',
+    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. If the replica is not loaded only because a request to copy it was interrupted, the safekeeper loads it at its next start.',
   },
   GenerationConflict: {
     todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
   },
   ReplacedSafekeeperRuns: {
     todo: 'Stop that safekeeper now, and make sure that nothing starts it again.',
-    more: prose`If it should come back instead, remove its entry from ${code('spec.replace')} of the cluster, which is possible only while the timelines have not been copied yet.`,
+    more: prose`If the replaced safekeeper should come back instead, remove its entry from ${code('spec.replace')} of the cluster. That is possible only while the timelines have not been copied to its successor yet.`,
   },
   RecipientDiskFull: {
     todo: 'Free space on the recipient’s disk or enlarge its volume.',
@@ -137,7 +137,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
   },
   Duplicate: {
-    todo: 'Delete the object that you do not want to keep; the message names the other one.',
+    todo: 'Two objects name the same timeline or the same safekeepers, and the message names the one that is in charge. Delete the object that you do not want to keep.',
     more: 'No timeline is deleted.',
   },
   InvalidSpec: {
@@ -157,7 +157,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: prose`If that safekeeper is gone for good, ${link('replace it', '../guides/replacing.md')} after you have added it. Name other members in ${code('spec.members')} only if the compute uses them already. Otherwise the safekeeper that you leave out could have commits that the named members lack.`,
+    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave it out of ${code('spec.members')} only if the compute already uses the safekeepers that you name there. Otherwise it could have commits that they lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
@@ -173,7 +173,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   DefinitionsOutdated: {
     todo: prose`Apply the CRDs (${code('crds/')}) of the same release as the operator.`,
-    more: 'Timelines are healed without them, but statuses have fewer fields, and a rescue can stall.',
+    more: 'Timelines are healed with the old CRDs too, but statuses have fewer fields, and a rescue can stall.',
   },
   BeingDeleted: {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
@@ -181,15 +181,15 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: the leftover replicas only take disk space.',
-    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes its SafekeeperTimeline. If you delete that object earlier, it is created again.`,
+    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes that timeline’s SafekeeperTimeline. If you delete that object earlier, it is created again.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
-    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead.',
+    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If you still need the timeline’s commits, bring the old disks back instead.',
   },
   ReplicaRecreated: {
-    todo: prose`Give the pods ${code('restore')} with ${{ kind: 'Check' }}, so that the next lost disk is refilled before its safekeeper starts.`,
-    more: 'If no compute was started meanwhile, no commit is lost.',
+    todo: prose`Add the init container ${code('restore')} to the pods, so that the next lost disk is refilled before its safekeeper starts. ${{ kind: 'Check' }} shows how.`,
+    more: 'If no compute was started while the replica lacked its WAL, no commit is lost.',
   },
   ReplicaSealed: {
     todo: prose`If the timeline’s message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
@@ -201,7 +201,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   StorageControllerSilent: {
     todo: prose`Compare ${code('spec.storageController.url')} with the address of the storage controller, and check that it runs and that the operator reaches it.`,
-    more: prose`If there is none any more, remove ${code('spec.storageController')}.`,
+    more: prose`If you no longer have a storage controller, remove ${code('spec.storageController')}.`,
   },
   PageserverSilent: {
     todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has the addresses of all of them and a token with the scope ${code('pageserverapi')}.`,
@@ -213,11 +213,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
-    more: 'Until then the cluster’s status and events report on its timelines.',
+    more: 'Until the objects can be created, the status and the events of the SafekeeperCluster report on its timelines.',
   },
   TermAheadOfClock: {
     todo: prose`Check the clocks of the nodes that run the operator and ${code('restore')}.`,
-    more: prose`Terms never go back. If a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
+    more: prose`A fence’s term is derived from the time of day, and terms never go back. So if a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as no two run for the same timeline at once. So keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
   },
   RecordsIncomplete: {
     todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,
@@ -239,6 +239,6 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   SafekeeperIdZero: {
     todo: 'Do nothing for now: the timelines are healed like any others.',
-    more: prose`${link('Replace it', '../guides/replacing.md')} with a safekeeper that has another id, before you turn membership generations on. Never change the id of a safekeeper.`,
+    more: prose`${link('Replace safekeeper 0', '../guides/replacing.md')} with a safekeeper that has another id, before you turn membership generations on. Never change the id of a safekeeper.`,
   },
 };

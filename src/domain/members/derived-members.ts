@@ -123,7 +123,7 @@ function fromMemory(
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
-    const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
+    const message = `The timeline was only seen on ${formatIds(lastWhole)}, but safekeeper ${added} may be a member that lost its replica earlier. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
   // Ignore a safekeeper that is gone for good, because it will never list its timelines.
@@ -152,7 +152,7 @@ function fromCluster(
       // got a copy of the timeline, by hand or from `restore`.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
-        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start a compute, or set spec.members to these ids. Otherwise add it again to the cluster.`;
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start a compute, or set spec.members to these ids. Otherwise add it again to the SafekeeperCluster.`;
         return { kind: 'MembersUnknown', message };
       }
       const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;

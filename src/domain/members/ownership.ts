@@ -50,7 +50,7 @@ export function controllerObjection(
       return wait(
         'WaitingForWitnesses',
         input.nowMs + RECHECK_MS,
-        'Waiting for the storage controller, and the pageserver that it asks, to say whether the timeline still exists and belongs on the safekeeper that lacks it.',
+        'Waiting for the storage controller to say whether the timeline still exists, and whether it belongs on the safekeeper that lacks it. The controller needs the pageserver for its response.',
       );
     default:
       return objectionByPlacement(input, members, replicas, lost, answer);

@@ -81,7 +81,7 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeepers ${id} and ${twin} are members of this timeline, and both have the successor ${successor}. Name another successor for one of them in spec.replace.`;
     }
     if (known.includes(successor)) {
-      return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
+      return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and one more safekeeper, so that the timeline keeps its number of members.`;
     }
   }
   // A safekeeper that is named in `spec.replace`, but still runs, stays a member. That holds even if other members of the timeline have

@@ -56,7 +56,8 @@ const NOTES_ON_ORIGIN = {
   NoGenerations: 'Use membership generations, so that computes cannot create timelines.',
   ComputeIgnoresGenerations:
     'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
-  PerhapsCopy: 'If the cause is only an interrupted copy, the safekeeper loads the replica at its next start.',
+  PerhapsCopy:
+    'If the replica is not loaded only because a request to copy it was interrupted, the safekeeper loads it at its next start.',
 };
 
 const FINISH = 'Finish or repeat the membership change';
@@ -69,10 +70,10 @@ export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Fork';
 
 const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it',
+    'If the lost WAL is on no disk and not in remote storage, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has got the lost WAL back, keep the branch',
   Compute:
-    'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
-  Fork: 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
+    'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
+  Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If it was created later, or the pageserver did not restart, keep the branch',
 };
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
@@ -107,7 +108,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     note:
       finished === undefined
         ? undefined
-        : 'If that changes nothing while all these safekeepers run, their disks were rolled back, and later commits may be lost. ' +
+        : 'If that request changes nothing although all these safekeepers run, their disks were rolled back, and later commits may be lost. ' +
           `To go on without those commits, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
@@ -115,7 +116,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   OutsiderAhead: ({ id }) => ({
     text:
       `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name it in spec.members. ` +
-      'If it is a former member, stop the compute first, and put it back into neon.safekeepers too, in place of the safekeeper that replaced it',
+      'If that safekeeper was replaced, stop the compute first. Then also put the safekeeper back into neon.safekeepers, in place of its successor',
   }),
   DeletedAtController: () => ({
     text: 'If the other safekeepers still have the timeline, delete it there with this request',
@@ -131,7 +132,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     action: { kind: 'AnnotateTimeline', ...keep },
   }),
   ClusterGone: ({ selector }) => ({
-    text: 'This command deletes those objects, but no timeline',
+    text: 'This command deletes those SafekeeperTimeline objects, but no timeline in Neon',
     action: { kind: 'DeleteObjects', selector },
   }),
 };
@@ -146,7 +147,7 @@ export function workFor(cause: HandCause): Advice {
 export function insteadOf(cause: HandCause): Alternative | undefined {
   if (cause.kind !== 'OutsiderAhead') return undefined;
   return {
-    onlyIf: `no compute uses safekeeper ${cause.id}, and no pageserver has its later WAL`,
+    onlyIf: `no compute uses safekeeper ${cause.id}, and no pageserver has read the WAL that only this safekeeper has`,
     price: `commits that only safekeeper ${cause.id} has are lost`,
     text: `Delete that replica by sending this to safekeeper ${cause.id}`,
     action: DELETE_REPLICA,

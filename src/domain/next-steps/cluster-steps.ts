@@ -125,7 +125,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     const uninstall: Alternative = {
       onlyIf: 'the operator cannot be started, and new pods or drains wait for it',
       price:
-        'new pods lack the restore container, so start no safekeeper on an empty disk until you have installed the operator again',
+        'new pods lack the restore container, so you must start no safekeeper on an empty disk until you have installed the operator again',
       text: "Uninstall the operator's webhook, which also removes its disruption budgets",
       action: { kind: 'DeleteWebhook', name: webhook },
       sequel: {
@@ -157,12 +157,14 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     const text = `Bring back ${nameAll('safekeeper', ids)}: check ${what}, node and network`;
     return has(all, 'NoPods') ? [] : [{ text, action: { kind: 'ListPods' } }];
   },
-  Unlisted: ({ id }) => [{ text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it has its disk` }],
+  Unlisted: ({ id }) => [
+    { text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it still has its disk` },
+  ],
   PodUnknown: quote,
   ReplacedSafekeeperStarts: ({ id }) => [
     { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` },
   ],
-  PlannedRestart: () => [{ text: 'Stop no other safekeeper until this one is back' }],
+  PlannedRestart: () => [{ text: 'Stop no other safekeeper until the restarting one is back' }],
   PodsStart: () => [],
   RescueUnderWay: () => [],
   DisksLost: ({ isRescuable }, all) => {
@@ -245,7 +247,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   ComputesNeedList: ({ count }) => [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new value once its timeline is copied, and is counted here until it has connected using that value`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new list once its timeline is copied to the successor. It stays in this count until it has connected with that list`,
     },
   ],
   // Leave this step out if the step for `ClusterStalled` is about the same condition.

@@ -53,7 +53,7 @@ export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, 
 export function giveUpRescue(resort: LastResort): Alternative {
   const lost = resort.kind === 'Branch' ? `after ${formatLsn(resort.lsn)}` : 'that the pageserver lacks';
   const terms = {
-    onlyIf: 'that step has not helped, and the rescue makes no progress',
+    onlyIf: 'the recommended step has not helped, and the rescue makes no progress',
     price: `commits ${lost} are left out, and computes need another timeline id`,
   };
   if (resort.kind === 'Branch')

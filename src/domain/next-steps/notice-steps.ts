@@ -7,7 +7,7 @@ export const NOTICE_STEPS = {
   AnotherOperator: { text: 'Stop one of the two operators, or limit it to other namespaces' },
   DefinitionsOutdated: { text: 'Apply the CRDs of this version' },
   LeftoverReplicas: { text: 'To free their space, see docs/runbooks/troubleshooting.md#leftoverreplicas' },
-  ObjectsRefused: { text: 'Change the quota, policy or permission that refuses them' },
+  ObjectsRefused: { text: 'Change the quota, policy or permission that refuses the SafekeeperTimelines' },
   PageserverSilent: {
     text: 'Check that the pageserver runs, and check the addresses and the token in spec.pageservers',
   },
@@ -21,7 +21,7 @@ export const NOTICE_STEPS = {
 
 /** The advice to remove leftover seals. `lifts` has one command for each pod for which the command is known. */
 export function liftLeftoverSeals(lifts: readonly Action[]): Advice[] {
-  const lift = 'If their commits are no longer wanted, lift the seals';
+  const lift = 'If the commits of these timelines are no longer wanted, lift the seals';
   return lifts.length === 0
     ? [{ text: `${lift}: remove their directories`, note: 'This condition then stays until the pods restart.' }]
     : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Do the same in the next pod', action }));

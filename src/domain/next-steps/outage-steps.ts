@@ -94,7 +94,7 @@ function otherHarmlessStep(outage: NodeOutage): Advice {
     };
   if (remedy === 'AddNode')
     return {
-      text: 'The new pod needs a node that has no other safekeeper, and no such node can take it. Add a node, unless an autoscaler does',
+      text: 'The new pod needs a node that has no other safekeeper, and no such node can take it. Add a node, unless an autoscaler adds one',
     };
   if (remedy === 'RemoveFinalizer')
     return {
@@ -123,7 +123,7 @@ function alternativesTo({ remedy, nodes, offered, signOfLife, ...outage }: NodeO
   if (remedy === 'TaintOutOfService')
     return [
       {
-        onlyIf: 'you have made sure that the power is off, and it stays off',
+        onlyIf: 'you have made sure that the node is powered off, and stays off',
         price: `Kubernetes deletes all pods on ${nameAll('node', nodes)}, but no volume`,
         text: 'Let the pod move with its volume',
         action: { kind: 'TaintOutOfService', nodes },

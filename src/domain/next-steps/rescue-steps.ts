@@ -47,7 +47,7 @@ interface Causes {
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
-    /** All safekeepers from which a directory of this timeline has to be moved away, including `own`. */
+    /** The safekeepers whose directories of this timeline a person may move away in the same round, including `own`. */
     readonly alike: readonly PodStop[];
     /** Set if a compute has to be stopped first, because it would create the replica again once the directory is moved away. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
@@ -90,7 +90,8 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: { kind: 'ShowSetting', field: 'pageservers' },
   }),
   NotOnPageserver: ({ unarchive }) => ({
-    problem: 'The pageserver does not list this timeline. If it was not deleted, it is archived.',
+    problem:
+      'The pageserver does not list this timeline. If the timeline was not deleted, it is archived, and has to be unarchived.',
     action: unarchive,
   }),
   TooFewSafekeepers: ({ replacedMajority }) => {
@@ -114,12 +115,12 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: { kind: 'ListPods' },
   }),
   MembersDiffer: ({ members }) => ({
-    problem: `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}, but spec.members names others. Correct it.`,
+    problem: `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}, but spec.members names others. Correct spec.members.`,
     action: { kind: 'SetTimeline', spec: { members: members.map(Number) } },
   }),
   WalBehindGap: ({ branch }) =>
     goOnInBranch(
-      'A replica has later WAL that the pageserver cannot read: either the WAL before it is missing, or it belongs to another history.',
+      'A replica has later WAL that the pageserver cannot read: either there is a gap between the pageserver and that WAL, or that WAL belongs to another history.',
       branch,
     ),
   ShardsDiffer: ({ branch }) =>
@@ -157,7 +158,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     const first =
       waitingCompute === undefined
         ? ''
-        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace that only with release-9129 of Neon or later. ${stopCompute(waitingCompute)}`;
+        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${stopCompute(waitingCompute)}`;
     return {
       problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
       action: lift,
@@ -188,11 +189,11 @@ function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObst
   const cannot = `Safekeeper ${id} cannot look for partial segments in remote storage.`;
   if (failure === undefined)
     return {
-      problem: `${cannot} That needs a restore container that is up to date, and has access to that storage. The command says how to get one. To give up the commits in those segments instead, set the timeline's annotation ${skip.key} to "${skip.value}".`,
+      problem: `${cannot} That needs a restore container that is up to date, and has access to that storage. The following command says how to get such a container. To give up the commits in those segments instead, set the timeline's annotation ${skip.key} to "${skip.value}".`,
       action: { kind: 'Check' },
     };
   return {
-    problem: `${cannot} Correct that, or use the command to give up the commits in those segments. ${failure}`,
+    problem: `${cannot} Correct the following error, or use the command to give up the commits in those segments. ${failure}`,
     action: { kind: 'AnnotateTimeline', ...skip },
   };
 }
@@ -213,8 +214,8 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
     `${who} a directory of this timeline, and no restore container with which the operator could move it away. `,
     ids.length === 1
       ? ''
-      : 'Handle one safekeeper at a time, and start no compute on the timeline until they have their copies. ',
-    'Stop the safekeeper, run the command in its data directory, and start it again. Leave restore out of that start, because restore would seal the replica anew',
+      : 'Handle one safekeeper at a time, and start no compute on the timeline until all of them have their copies. ',
+    'Stop the safekeeper, run the command in its data directory, and start it again. Do not run restore before that start: if it ran, it would seal the replica anew',
     mayInjectRestore ? '. Or set spec.protection.injectRestore' : '',
     '. The rescue then goes on.',
   ];

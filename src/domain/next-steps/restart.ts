@@ -44,7 +44,10 @@ export interface Deadlock {
   readonly refusalOfAll: Refusal | undefined;
 }
 
-/** Whether repairs wait for each other, and the pods cannot be restarted together because they are of a kind that the operator never restarts. */
+/**
+ * Whether repairs wait for each other, and the pods cannot be restarted together because they are of a kind that the operator never
+ * restarts.
+ */
 export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
 }
@@ -80,7 +83,7 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
 export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Advice {
   const why = refusals.some(({ reason }) => reason === 'DiskNeeded')
     ? `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data.`
-    : `Other timelines need safekeeper ${id}, and their own repairs cannot go first.`;
+    : `Other timelines need safekeeper ${id}, and those timelines cannot be repaired first.`;
   const first =
     mayStopInPlace === 'WithoutComputes'
       ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'

@@ -20,7 +20,7 @@ export type RepairCause = { readonly id: SafekeeperId } & (
         | 'RestoreFails'
         /** `fencing: Never` forbids the copy while a compute is connected. */
         | 'FenceForbidden'
-        /** The operator does not restart pods in this cluster, so a person has to. */
+        /** The operator does not restart this safekeeper by itself, so a person has to. */
         | 'LeftToPerson'
         | 'RestartChangedNothing'
         | 'RestartsKeepFailing'
@@ -111,7 +111,7 @@ const ROWS = {
       trouble,
       // If no compute writes to the safekeeper, each new copy there falls behind at once, and looks hollow again.
       trouble.reason === 'ReplicaHollow'
-        ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. Otherwise see the log of its restore container`
+        ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. If a compute does connect, see the log of its restore container`
         : 'See the log of its restore container',
       'restore',
     ),
@@ -231,7 +231,7 @@ function waitsForReplaced({ reason, stalled, replacedMajority = [], unheard = []
 export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
   return {
     text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
-    note: 'Where a disk is gone for good, an empty one will do. Commits that only the lost disk had are lost, and a rescue follows.',
+    note: 'If the disk of such a safekeeper is gone for good, start it on an empty disk. Commits that only the lost disk had are lost, and a rescue follows.',
   };
 }
 

@@ -12,7 +12,7 @@ import { disksLost } from '../next-steps/lost-quorum.ts';
 // Texts for people who decide about a timeline whose quorum is lost.
 
 const COPY_FIRST =
-  " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
+  " The running compute may truncate the WAL of a safekeeper that returns. The restore container keeps a copy of that WAL. In a pod without that container, copy the timeline's directory before the safekeeper starts.";
 
 /** The plan for a timeline in which two different histories were committed; undefined for any other timeline. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {

@@ -292,7 +292,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (unreadable.length === replicas.length) {
     return blocked(
       'QuorumLost',
-      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach the storage, and restore deleted objects in it.',
+      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach the storage, and bring back any WAL files that were deleted from it.',
     );
   }
   const lost = replicas.find(

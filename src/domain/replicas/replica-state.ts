@@ -145,7 +145,7 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
     return `its WAL ends at ${formatLsn(status.flushLsn)}, though ${horizon === status ? 'its safekeeper' : 'a peer'} knows that it had reached ${formatLsn(horizon.peerHorizonLsn)}`;
   }
   if (status.flushLsn === INVALID_LSN && peers.some((peer) => peer.flushLsn !== INVALID_LSN)) {
-    return 'it has no WAL at all, though its peers have';
+    return 'it has no WAL at all, though its peers have some';
   }
   return undefined;
 }

@@ -57,7 +57,7 @@ describe('the successor of a safekeeper', () => {
   test('does not take a place twice, which would leave fewer members', () => {
     expect(membersOf(MISSING, { lastWhole: ids(1, 3, 4) })).toMatchObject({
       kind: 'MembersUnknown',
-      message: expect.stringContaining('Set spec.members to [1, 4] and another safekeeper') as string,
+      message: expect.stringContaining('Set spec.members to [1, 4] and one more safekeeper') as string,
     });
   });
 
