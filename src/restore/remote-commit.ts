@@ -11,13 +11,16 @@ import type { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 // docs/internals/histories.md).
 
 const PIECE_BYTES = 1024n * 1024n;
-/** How far back the last commit is looked for. The safekeeper cannot start during that search, which takes seconds at this limit. */
+/**
+ * The most WAL records that are searched backwards for the last commit. The safekeeper cannot start during that search, which takes seconds
+ * at this limit.
+ */
 const RECORDS_MAX = 250_000;
 
 /**
- * Whether the uploaded WAL from `startLsn` to `endLsn` is proven to have the pageserver's last commit. Also true if the
- * pageserver has no commit. Throws if the seed does not say, because the operator would take a false for "no WAL was found". An operator of
- * 0.3.0 or earlier never says it, and outdated CRDs drop the field from the status.
+ * Whether the WAL in remote storage from `startLsn` to `endLsn` is proven to contain the pageserver's last commit. Also true if the
+ * pageserver has no commit. Throws if `seed` lacks the time of that commit, because the operator would read a result of false as "no WAL
+ * was found". The time is missing if the operator is of release 0.3.0 or earlier, or if outdated CRDs drop the field from the status.
  */
 export async function hasPageserverCommit(
   objects: UploadedObjects,
@@ -28,7 +31,7 @@ export async function hasPageserverCommit(
   if (seed.lastCommitUs === undefined)
     throw new Failure(
       'LastCommitUnknown',
-      "Remote storage has later WAL, but the operator has not named the pageserver's last commit, with which that WAL must be compared. Update the operator and its CRDs",
+      "Remote storage has later WAL than the pageserver. To check that WAL, restore needs the time of the pageserver's last commit, but the operator has not sent it. Update the operator and its CRDs",
     );
   if (seed.lastCommitUs === NO_COMMIT) return true;
   // Keep the previous piece of WAL cached as the search goes backwards, because a record's header may span two pieces.
@@ -47,7 +50,8 @@ export async function hasPageserverCommit(
     seed.lsn,
     RECORDS_MAX,
   );
-  // WAL that a rescue or a compute has begun at the seed's position has no commit before it.
+  // If a rescue or a compute has created the timeline again at the seed's position, there is no earlier commit to find. Accept the WAL
+  // then.
   if (commit === undefined) return isAtStart(seed.lsn, history?.startLsn);
   return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, [commit]) === 'Yes';
 }

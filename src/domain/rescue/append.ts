@@ -8,9 +8,9 @@ import { finish, requireQuorum, seededOf } from './take-over.ts';
 import { save } from './transitions.ts';
 
 /**
- * Writes one WAL record that changes no data to the seeds, as a compute would after its election. Postgres starts only where the
- * pageserver knows the position of the previous record, and a crash makes the pageserver forget that. Each attempt writes the
- * same bytes, and only to seeds that have no other WAL.
+ * Writes one WAL record that changes no data to the seeds, as a compute would after its election. Postgres can start only if the pageserver
+ * knows where the previous WAL record begins. A pageserver forgets that in a crash, and learns it again from the new record. Each attempt
+ * writes the same bytes, and only to seeds that have no other WAL.
  */
 export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;
@@ -25,8 +25,8 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // If the term has risen past the rescue's own, a compute was elected since. It has either adopted the rescue's WAL
-  // record, or written its own.
+  // If a replica has a higher term than the one in which the rescue writes, a compute has been elected meanwhile. That compute has either
+  // kept the rescue's WAL record, or written WAL of its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

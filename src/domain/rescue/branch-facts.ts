@@ -6,14 +6,14 @@ import { type Log, relate } from '../history/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
 import type { BranchPoint } from '../history/ingested.ts';
 
-// Which branches begin in WAL that was given up ("Branches" in docs/internals/rescue.md). The operator has to store that: once
-// another history has passed a branch point, nothing in Neon shows the loss.
+// Tracks which branches begin in WAL that was given up ("Branches" in docs/internals/rescue.md). The operator has to store their ids: once
+// new WAL has been written past a branch point, nothing in Neon shows that the original WAL was lost.
 
 /** What is stored about the branches that were built on WAL which this timeline has given up. Later rescues do not reset these facts. */
 export interface BranchFacts {
   /**
-   * The timeline's WAL after this position was given up. Cleared once the pageserver has listed the timeline's
-   * branches.
+   * The LSN after which the timeline's WAL was given up. It is stored only until the pageserver has listed the timeline's branches, and
+   * those that begin after this LSN are in `lost` or `doubted`.
    */
   readonly cutLsn: Lsn | undefined;
   /**
@@ -22,8 +22,8 @@ export interface BranchFacts {
    */
   readonly lost: ReadonlyMap<TimelineId, string>;
   /**
-   * Branches that may belong to the old or the new history. Each has the id that a person's decision about it has to
-   * name.
+   * Branches in doubt: it is unknown whether they begin in the WAL that was given up, or in the WAL that replaced it. Each maps to the id
+   * that a person has to put in the annotation `safekeeper.dev/rescue` to keep or retire the branch.
    */
   readonly doubted: ReadonlyMap<TimelineId, string>;
 }
@@ -41,7 +41,7 @@ export function withCut(facts: BranchFacts, lsn: Lsn): BranchFacts {
   return { ...facts, cutLsn: minLsn(facts.cutLsn ?? lsn, lsn) };
 }
 
-/** Adds lost branches. A branch that is lost already keeps its first cause. */
+/** Adds branches to the lost ones. `cause` is the id of the rescue that gave up their WAL. A branch that is already listed keeps its id. */
 export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id)).slice(0, LOST_BRANCHES_MAX - facts.lost.size);
   return added.length === 0
@@ -58,14 +58,14 @@ export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) =
   return { ...facts, lost: new Map([...facts.lost].filter(([id]) => !isDeleted(id))) };
 }
 
-/** Makes the id for branches that come into doubt at this time. A person's decision has to name that id. */
+/** Makes an id from the time at which branches are marked as in doubt. A person has to quote that id to keep or retire those branches. */
 export function doubtAt(wallTimeMs: number): string {
   return Math.floor(wallTimeMs).toString(16).padStart(NO_RESCUE.length, '0');
 }
 
 /**
- * Marks branches as in doubt, replacing any earlier doubt about them. If there are too many to store, they count as
- * lost.
+ * Marks branches as in doubt, which means that a person has to decide whether they are lost. `doubt` is the id that the decision has to
+ * quote, and replaces any earlier id. If too many branches would then be in doubt, the given ones are stored as lost instead.
  */
 export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id));
@@ -77,7 +77,7 @@ export function withoutDoubts(facts: BranchFacts, ids: readonly TimelineId[]): B
   return { ...facts, doubted: new Map([...facts.doubted].filter(([id]) => !ids.includes(id))) };
 }
 
-/** The facts after the old compute has sent the WAL that this rescue had given up. */
+/** Takes the branches that are listed as lost in this rescue off the list, for example because the compute has sent the lost WAL again. */
 export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts {
   return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
 }
@@ -90,7 +90,10 @@ export function causeOfLoss({ lost }: BranchFacts, branch: TimelineId): string |
   return lost.get(branch) ?? (lost.size >= LOST_BRANCHES_MAX ? NO_RESCUE : undefined);
 }
 
-/** The LSN at which `after` diverges from `before`, if Neon went on with another history between the two baselines. */
+/**
+ * The LSN at which the baseline `after` diverges from the earlier baseline `before`, if a compute has replaced known WAL with other WAL in
+ * the meantime.
+ */
 export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined {
   const { replacedBytes, startLsn } = after;
   if (replacedBytes === undefined) return undefined;
@@ -100,9 +103,10 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The LSN at which a log diverges from the baseline, if the pageserver may have read that log without the operator
- * noticing. There are two signs of that. The pageserver stands at the log's end. Or it has restarted since the baseline
- * was read, and is ahead of a log with a later term: the disks of that later history may have gone back in time too.
+ * The LSN at which a replica's log diverges from the baseline, if the pageserver may have read that log without the operator noticing. That
+ * is assumed in two cases. In the first, the pageserver's position lies between the log's commit position and the log's end. In the second,
+ * the pageserver has restarted since the baseline was read, and is ahead of a log whose term is later than the baseline's. Such a log may
+ * have been longer before its disk was rolled back.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -118,8 +122,9 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN of the first election that no operator has seen, and whose term begins before `owedLsn`. That election may have been
- * held on old disks, and a pageserver that has restarted accepts the WAL of either history.
+ * Looks for a term that is newer than the baseline `before`, and begins before WAL that is known to have existed (`owedLsn`). Returns the
+ * LSN at which the first such term begins. Its compute may have been elected on outdated disks, and have replaced that WAL. This matters
+ * only if the pageserver has restarted since `before` was read, because it then accepts the old WAL and the new WAL alike.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;
@@ -128,9 +133,9 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 }
 
 /**
- * Adds the furthest branch point to the baseline if no member reaches it; otherwise undefined. WAL up to a branch point was
- * committed. If the disks were rolled back to a moment after the operator's last read, only such a branch point shows the loss.
- * The caller must list the branches before it reads the members.
+ * The baseline extended to the furthest branch point, if no member's WAL reaches that point; otherwise undefined. A branch can only begin
+ * at committed WAL, so the members have then lost commits. If the operator has never seen those commits, the branch point is the only sign
+ * of the loss. The caller must list the branches before it reads the members.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,
@@ -140,8 +145,8 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // If a compute is streaming, count the missing WAL as replaced. The baseline already has that compute's term, so its
-  // new WAL would otherwise be mistaken for the missing WAL.
+  // If a compute is streaming, count the missing WAL as replaced instead of extending the baseline. The baseline already has that compute's
+  // term, so the WAL that the compute writes next would otherwise be mistaken for the missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

@@ -3,10 +3,10 @@ import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 
-// Which branches a rescue loses ("Branches" in docs/internals/rescue.md). A branch reads its ancestor's data at the
-// branch point, even if a different history has since written up to that LSN.
+// Decides which branches are lost in a rescue of their ancestor ("Branches" in docs/internals/rescue.md). A branch reads its ancestor's
+// data as of the branch point. If the ancestor loses that WAL and writes other WAL in its place, the branch would read the wrong data.
 
-/** What a timeline's rescue, or the plan for one, says of its branches. */
+/** The branches that a timeline's rescue, or the plan for that rescue, lists as lost. */
 export interface LostBranches {
   /** Id of the rescue. */
   readonly rescue: string;
@@ -22,7 +22,7 @@ export interface LostBranches {
 export interface BranchLink {
   readonly branch: TimelineId;
   readonly ancestor: TimelineId;
-  /** Whether the pageserver has the ancestor up to the branch point, and the operator has judged the ancestor. */
+  /** Whether the pageserver has the ancestor's WAL up to the branch point. False while the ancestor awaits its first reconcile. */
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
   /**
@@ -32,8 +32,8 @@ export interface BranchLink {
 }
 
 /**
- * Why a branch cannot go on. If `lostWith` has a rescue's id, that rescue has lost the branch. Otherwise the branch
- * waits until `ancestor` has the WAL up to the branch point again.
+ * Why a branch cannot go on. If `lostWith` is set, the branch is lost: the rescue with that id gave up the WAL at the branch point.
+ * Otherwise the branch waits until `ancestor` has the WAL up to the branch point again.
  */
 export interface Ancestry {
   readonly ancestor: TimelineId | undefined;
@@ -44,9 +44,9 @@ export interface Ancestry {
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Says why a branch cannot go on; undefined if all its ancestors are sound. `storedWith` is the id of the rescue that the branch
- * itself has stored as the cause of its loss. The branch stays lost even after the ancestor's object is deleted, unless that same
- * rescue no longer lists the branch as lost.
+ * Says why a branch cannot go on; undefined if no ancestor lacks WAL that the branch needs. `storedWith` is set if the branch is already
+ * stored as lost, and is the id of the ancestor's rescue that caused the loss. Such a branch stays lost even after the ancestor's
+ * SafekeeperTimeline is deleted. It stops being lost only if that rescue takes it off its list of lost branches.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>
@@ -66,7 +66,7 @@ export function branchesBeyond(pageserver: PageserverAnswer, lsn: Lsn) {
   return pageserver.kind === 'Position' ? (pageserver.branches ?? []).filter((branch) => branch.lsn > lsn) : [];
 }
 
-/** The branches that are lost at the end of a rescue, once the old history's WAL is back up to `keptLsn`. */
+/** The branches that are lost at the end of a rescue. `keptLsn` is the LSN up to which the WAL from before the loss was recovered. */
 export function lostBranchesAfter(
   pageserver: PageserverAnswer,
   {
@@ -76,7 +76,8 @@ export function lostBranchesAfter(
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
-  // A branch belongs to the new history if the plan does not list it, and the pageserver reaches its branch point.
+  // A branch that begins after `keptLsn` is lost, with one exception. If the plan does not list the branch, and the pageserver has WAL up
+  // to its branch point, the branch was created from WAL that was written after the loss.
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );

@@ -29,9 +29,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The furthest branch point that the pageserver lacks, and that the survivor has but does not know to be committed. A safekeeper
- * forgets its last commit position in a restart. Without a compute nothing would tell it again, so the pageserver would never read
- * that WAL, and the branches would wait for ever.
+ * The furthest branch point that lies after both the pageserver's position and the survivor's commit position, but within the survivor's
+ * WAL. That happens because a safekeeper can forget its latest commit position in a restart. The pageserver reads only committed WAL, so
+ * unless a compute or the rescue raises the commit position again, the branch would wait for its WAL for ever.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -46,8 +46,9 @@ function forgottenBranchPoint(
 }
 
 /**
- * Whether a crash could take the pageserver back to an LSN before the survivor's start, or to an LSN from which the pageserver
- * could read another replica's history.
+ * Whether a crash of the pageserver would be harmful before its next upload. A crash takes it back to its last upload. That LSN may lie
+ * before the start of the survivor's WAL. Or another replica may diverge from the survivor after that LSN, and the pageserver could then
+ * read the wrong WAL.
  */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
@@ -74,7 +75,9 @@ export function copySurvivor(input: RescueInput, rescue: SurvivorRescueIn<'Copyi
   return remove(input, bad);
 }
 
-/** Whether a compute is still sending WAL to the replica. A damaged one does not count: it gets new WAL, but never its missing files. */
+/**
+ * Whether a compute is still sending the replica the WAL that it lacks. False for a damaged replica: new WAL does not mend its old files.
+ */
 function isBeingRefilled({ memory, nowMs }: RescueInput, { id, state, status }: Replica): boolean {
   return status !== undefined && state !== 'Damaged' && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS;
 }
@@ -89,8 +92,8 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a replica that would win an election against the witnesses. So far only its higher generation keeps it out of
- * their elections, and `planRecovery` would give the witnesses that generation.
+ * Removes a replica of another history that would win an election against the witnesses. At present that replica cannot vote together with
+ * the witnesses, because it has a higher membership generation. But `planRecovery` would raise the witnesses to that generation.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -101,13 +104,14 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Asks a person to move away a replica that has the history which was given up. A `restore` that is run by hand does
- * not know of the decision, so it repairs nothing while a peer has that history.
+ * Asks a person to move away a replica whose history the rescue has given up. This is for pods that the operator cannot restart with
+ * `restore`. A `restore` that a person runs by hand does not know of the rescue, so it repairs nothing while a peer has that history.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
   if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
-  // Compare with the witnesses' logs too. They have all terms, whereas the baseline has only the last few.
+  // Compare the log with the witnesses' logs as well as with the baseline. A witness has the whole term history, whereas the baseline has
+  // only the last few terms.
   const isOther = (log: Log) =>
     relate(baseline, log).kind === 'Other' ||
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);

@@ -5,11 +5,12 @@ import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { hasLastWriter } from './last-commits.ts';
 import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
 
-// Parses and judges a person's decision about a rescue, and says when a rescue may begin without one.
+// Parses a person's decision about a rescue, and compares it with the plan. Also says when a rescue may begin without a person.
 
 /**
- * The parsed annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. `ID` is the
- * plan's hash, whose input includes the values of `timeline` and `keep`.
+ * The parsed value of the annotation `safekeeper.dev/rescue`. To begin a rescue, the value has the form
+ * `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`. Otherwise it is `ID` and a word from {@link ORDERS}, such as `cancel`. `ID` is
+ * the plan's id, a hash that also covers the values of `timeline` and `keep`.
  */
 export interface RescueDecision {
   readonly id: string;
@@ -29,7 +30,7 @@ const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
 
 const TERM_OF_PLAN = /^(timeline=[0-9a-f]+|keep=[0-9a-f]+\/[0-9a-f]+|gone=\d+(,\d+)*|delete-outdated)$/;
 
-/** The value of the annotation that begins this plan. */
+/** The value to which a person sets the annotation `safekeeper.dev/rescue` to begin the rescue with this plan. */
 export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
   return [
     `${id} timeline=${timelineId} keep=${formatLsn(keepLsn)}`,
@@ -51,9 +52,7 @@ export function parseDecision(text: string): RescueDecision {
   };
 }
 
-/**
- * The order that the annotation's words give. `cancel` wins over any other words, because cancelling gives up no WAL.
- */
+/** What the annotation tells the operator to do. `cancel` takes precedence over any other words, because cancelling gives up no WAL. */
 function orderOf(id: string, words: readonly string[]): RescueOrder {
   if ([id, ...words].includes('cancel')) return 'Cancel';
   const [order, another] = words.filter((word) => !TERM_OF_PLAN.test(word));
@@ -68,9 +67,9 @@ export function mayObject(decision: Pick<RescueDecision, 'order'> | undefined): 
 }
 
 /**
- * Compares a decision with the current plan. `Decided`: the person has agreed to exactly this plan, and to all that it
- * gives up. `Open`: the plan may still become the one that was meant, because a pageserver or a member is unreachable.
- * `Void`: the decision is for another plan, and must never count again.
+ * Compares a person's decision with the current plan. `Decided`: the person has agreed to exactly this plan, and to all that it gives up.
+ * `Open`: the decision begins no rescue now, but stays valid, for example while a pageserver or a member is unreachable. `Void`: the
+ * decision is for another plan, and must never begin a rescue.
  */
 export function judgeDecision(
   { timelineId }: TenantTimelineId,
@@ -85,8 +84,8 @@ export function judgeDecision(
 }
 
 /**
- * Whether the rescue may begin without a person: it gives up nothing that is known or likely to exist, and the disks have had the
- * grace period to return.
+ * Whether the rescue may begin without a person's decision. That requires that the plan gives up no commit that is known or likely to
+ * exist, and that the replicas have stayed lost for the whole grace period.
  */
 export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = false): boolean {
   const { memory, observation, nowMs, replicas, policy, ancestry, decision } = input;

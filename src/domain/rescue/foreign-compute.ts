@@ -8,8 +8,8 @@ import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 
-// Recognizes a *foreign* compute: one that writes a history which the pageserver does not have. A rescue must not take
-// it over.
+// Recognizes a compute that has started on outdated replicas, and so writes WAL that differs from the pageserver's. The code calls such a
+// compute *foreign*. A rescue must not let it write to the new replicas.
 
 export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'baseline' | 'ingested' | 'nowMs'> {
   /** The replicas, as `planRecovery` has judged them. */
@@ -19,19 +19,19 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   readonly positionUnmovedMs: number;
 }
 
-/** A compute that has more WAL to send sends some of it within this time. */
+/** If a replica's WAL has not grown for this long, its compute is assumed to have no more WAL to send to it. */
 export const REFILL_STALL_MS = 5_000;
 
 /**
- * The term of a compute that has started on outdated replicas, and so acknowledges commits that no pageserver reads. Any of three
- * signs reveals such a compute. Its log contradicts the baseline, which shows only if the baseline is recent enough. Or the
- * compute has nothing more to send, although the pageserver has more WAL. Or the pageserver's commits differ from those in the
- * compute's log.
+ * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of three signs reveals
+ * such a compute. Its log contradicts the baseline. Or it has nothing more to send, although its replicas are behind the pageserver. Or the
+ * pageserver's last commit differs from what the compute's log has at that LSN.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // Logs of the history that Neon has gone on with are not foreign, even if they repeat a term of the replaced history.
+  // If a compute has replaced known WAL, the baseline already describes the new history. Logs that continue that baseline do not count as
+  // contradicting it, even if they reuse a term number of the replaced history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
@@ -39,8 +39,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // A new compute that starts on those old disks also writes past the pageserver's position, but the pageserver does
-  // not accept its WAL.
+  // If the pageserver is back on the replaced history, a new compute may start on the disks that still have that history. Its log can reach
+  // the pageserver's position too, but is recognized by having other WAL than the pageserver.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -49,14 +49,15 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline) &&
     !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
-  // If several logs are foreign, only the latest one can still have a running compute.
+  // If several computes have started on outdated replicas, return the term of the latest. Only that compute can still be running.
   return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)))
     ?.lastLogTerm;
 }
 
 /**
- * Keeps the foreign term of the earlier plan, unless the pageserver has accepted that term's WAL. The term has to be kept because
- * a foreign compute that goes on writing passes the pageserver's position, and could then no longer be recognized.
+ * Carries over the term that the earlier plan attributed to a compute on outdated replicas. That is needed because one sign of such a
+ * compute, that its log is behind the pageserver, disappears as it goes on writing. Returns undefined if the pageserver has accepted that
+ * term's WAL since, or if no replica ends in that term any more.
  */
 export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Term | undefined): Term | undefined {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier);
@@ -64,13 +65,14 @@ export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Te
 }
 
 /**
- * Whether the pageserver has other WAL than this log, at a position that the baseline does not vouch for: after the baseline's end, or
- * where a newer term wrote.
+ * Whether the pageserver's WAL differs from a part of this log that the baseline does not cover. That is the part after the baseline's end,
+ * or any WAL of a term that is newer than the baseline's.
  */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  // The tail of an earlier term does not count, because the baseline shows that it was replaced.
+  // Count only a log that continues the baseline. An old log may end in uncommitted WAL that a later term has replaced. That WAL differs
+  // from the pageserver's too, but is no sign of a new compute.
   const isAfter =
     baseline !== undefined &&
     relate(baseline, log).kind === 'Extension' &&
@@ -83,12 +85,12 @@ function endsBeforePageserver(
   { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
 ): boolean {
   const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // A compute that is still refilling a replica is not foreign. It has told the replica a `peerHorizonLsn` past the
-  // replica's end.
+  // A replica is also behind the pageserver while a healthy compute is still sending it missing WAL. Rule that out: such a compute has told
+  // the replica a `peer_horizon_lsn` after the replica's end.
   const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
   if (pageserver.kind !== 'Position' || !isLevel) return false;
-  // Prefer the position that was read before the replicas. A later one may be ahead of the replicas of any busy
-  // timeline.
+  // Prefer the pageserver's position from before the replicas were read. On a busy timeline, a position that was read later can be ahead of
+  // the replicas even if nothing is wrong.
   const { highestLsn } = ingested ?? pageserver;
   return replicas.every(
     ({ id, status }) =>

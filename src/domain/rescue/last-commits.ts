@@ -2,8 +2,8 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { beginsLater } from '../history/history.ts';
 import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.ts';
 
-// Whether commits may have followed the operator's last read ("The last commits" in docs/internals/rescue.md). The baseline is
-// always older than the loss, so a plan that keeps all of it may still give commits up.
+// Decides whether there may have been commits after the operator last read the replicas ("The last commits" in docs/internals/rescue.md).
+// The baseline is always older than the loss, so a plan that keeps all commits in the baseline may still lose later commits.
 
 /** The last read in which the operator saw a quorum of the replicas and no writing compute. */
 export interface Rest {
@@ -14,8 +14,8 @@ export interface Rest {
 
 export interface Watch {
   /**
-   * The last read in which the timeline was idle. Only a read by this operator process counts. A stored time would not show that
-   * any operator has watched the timeline since.
+   * The last time that the operator read the replicas and found the timeline idle. Only a read by this operator process counts, because a
+   * time from an earlier process would not prove that any operator has watched the timeline since.
    */
   readonly lastRead: Rest | undefined;
   /** How long the operator takes to read every timeline once, in ms. */
@@ -24,7 +24,7 @@ export interface Watch {
   readonly wallTimeMs: number;
 }
 
-/** How long a loss may stay unnoticed, while the pods restart and cannot be read. */
+/** The longest time that may pass between a loss and the operator noticing it, because restarting pods cannot be read. */
 const UNSEEN_MS_MAX = 3 * 60_000;
 
 /**
@@ -50,8 +50,8 @@ export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
 }
 
 /**
- * Whether the compute that wrote last has connected to an outdated or empty replica since the loss. A connection to a
- * survivor is no evidence, because a safekeeper goes on listing a dead compute for minutes.
+ * Whether the compute that wrote the last known WAL is still running. The evidence is that it has connected to an outdated or empty replica
+ * since the loss. A connection to a survivor is no evidence, because a safekeeper goes on listing a dead compute for minutes.
  */
 export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;

@@ -17,8 +17,8 @@ import { plant } from './planting.ts';
 // What a rescue with seeds does when WAL turns up that its plan did not know of.
 
 /**
- * Goes on to `Resuming` if a compute was elected on the seeds. Excluded members get their seeds first, because only the rescue
- * can undo its exclusions.
+ * Moves to the phase `Resuming` if a compute was elected on the seeds. A member that the rescue has excluded gets its seed first, because
+ * nothing but the rescue can create a replica over that member's tombstone.
  */
 export function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
@@ -32,8 +32,8 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Whether the replica is from before the loss, rather than a seed that a compute has written to. If the pageserver has
- * uploaded nothing, both kinds begin at the same position, and only their terms and the baseline tell them apart.
+ * Whether the replica is from before the loss, rather than a seed that a compute has written to. If the pageserver has uploaded nothing, an
+ * old replica and a seed begin at the same LSN. They can then be told apart only by their terms and the baseline.
  */
 function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
@@ -41,9 +41,9 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
 }
 
 /**
- * Handles a replica that has more WAL than the plan knew of. If it is an outdated replica that `restore` has put back
- * from quarantine, it becomes the source, which loses nothing more. If a complete disk has come back, or a compute has
- * refilled a replica, the rescue is abandoned for a better plan.
+ * Handles a replica that has more WAL than the plan knew of. If it is an outdated replica that `restore` has put back from quarantine, the
+ * pageserver reads its WAL. That needs no new decision, because the rescue then keeps more than was agreed. If an up-to-date disk has come
+ * back, or a compute has sent a replica its missing WAL, the rescue is abandoned, so that a better plan can be made.
  */
 export function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
@@ -51,8 +51,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // If the pageserver has read its new WAL from the rescue's own source, its progress does not show that it accepts a foreign
-  // compute's log.
+  // If the pageserver advances, it may be accepting the WAL of a compute that seemed to have started on outdated replicas. But that
+  // conclusion is wrong if the pageserver has only read the WAL of the rescue's source replica.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
@@ -63,8 +63,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
     reachesPageserver(status, position);
-  // If a replica is ahead of the pageserver, the pageserver reads its WAL first. A relay must not replace that replica,
-  // and a relay on another member would form a majority with it, and could elect a compute.
+  // If a replica is ahead of the pageserver, have the pageserver read that replica before any relay is created. A relay on the same member
+  // would replace the replica and its WAL. A relay on another member would form a majority with the replica, which could elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
     isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
@@ -78,9 +78,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Makes a replica the source although a compute was just elected on it. A replica that `restore` has put back from quarantine
- * forms a majority with the first seed, so a waiting compute can be elected before the operator has read that replica. The
- * compute has committed nothing, so the WAL before its term still belongs to the timeline's history.
+ * Has the pageserver read a replica's WAL even though a compute was just elected on that replica. This happens when `restore` puts a
+ * replica back from quarantine: it forms a majority with the first seed, so a waiting compute can be elected before the operator has seen
+ * the replica. As long as that compute has committed nothing, the replica's WAL before the compute's term is still usable.
  */
 function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
   const { baseline, managed } = input;

@@ -20,8 +20,8 @@ export interface PageserverPosition extends Ingested {
 }
 
 /**
- * The time of the pageserver's last commit, in microseconds since 1970. `None`: the pageserver is at the start of a branch or
- * has no commit, so any history that begins at its position continues it. `Unknown`: it cannot tell.
+ * The time of the last commit that the pageserver has read, in microseconds since 1970. `None`: the pageserver is at the start of a branch
+ * or has no commit, so there is no commit to compare other WAL with. `Unknown`: the pageserver's response has no such time.
  */
 export type PageserverCommit = bigint | 'None' | 'Unknown';
 
@@ -36,6 +36,6 @@ export interface LastCommit {
 export type PageserverAnswer =
   | ({ readonly kind: 'Position' } & PageserverPosition)
   | { readonly kind: 'NotConfigured' }
-  /** The tenant is attached, and does not list the timeline. */
+  /** The pageserver has the tenant attached, but does not list this timeline. */
   | { readonly kind: 'NoTimeline' }
   | { readonly kind: 'Unknown'; readonly problem: string };

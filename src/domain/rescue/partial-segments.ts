@@ -3,8 +3,9 @@ import type { Baseline } from '../history/record.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import type { Seed } from './seed.ts';
 
-// Which partial segments in remote storage continue a seed ("A rescue" in docs/internals/rescue.md). Nobody deletes the
-// partial segments of a lost disk, so the bucket may have some from every history that the timeline has had.
+// Decides which partial segments in remote storage a rescue may use as the WAL after the pageserver's position ("A rescue" in
+// docs/internals/rescue.md). Nobody deletes the partial segments of a lost disk, so the bucket may have some from every history that the
+// timeline has had.
 
 /** What the file name of a partial segment says about the replica that uploaded it. */
 export interface UploadedLog {
@@ -18,23 +19,23 @@ type Start = Pick<Seed, 'lsn' | 'term' | 'foreignTerm'>;
 
 /** Whether nothing in the segment's name contradicts the baseline. */
 export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | undefined): boolean {
-  // Leave out a relay's upload, which has no term and is only a copy of another upload. Also leave out the uploads of a
-  // foreign compute.
+  // Leave out a partial segment that a relay has uploaded: it has no term, and is only a copy of another partial segment. Also leave out
+  // WAL that was written by a compute which started on outdated replicas.
   if (log.term === INITIAL_TERM || log.term === seed.foreignTerm) return false;
   if (baseline === undefined) return true;
   const { terms, term, endLsn, rescue } = baseline;
   const ofRescue = rescue !== undefined && terms.length === 0 ? term : INITIAL_TERM;
   if (log.term < (terms.findLast(({ lsn }) => lsn <= seed.lsn)?.term ?? ofRescue)) return false;
-  // A leader after the baseline's term begins after all of the baseline's commits. An earlier leader cannot have
-  // committed past the start of the next term.
+  // A segment of a later term than the baseline's must reach the baseline's end, because a new term begins after all earlier commits. A
+  // segment of an earlier term cannot have commits after the LSN at which the next term began.
   if (log.term > term) return log.flushLsn >= endLsn;
   const next = terms.find((each) => each.term > log.term);
   return next === undefined || minLsn(log.commitLsn, log.flushLsn) <= next.lsn;
 }
 
 /**
- * How far the segment's WAL may be used. Its uncommitted end is used only if no later term is known, because a later
- * leader may have replaced that end.
+ * The LSN up to which the partial segment's WAL may be used. The WAL after its commit position is used only if no later term is known,
+ * because a compute in a later term may have replaced that WAL.
  */
 export function soundEndOf(
   log: UploadedLog,

@@ -12,10 +12,10 @@ import type { Holder } from '../history/windows.ts';
 // How a rescue puts seeds on the members, and keeps computes from being elected before that is done.
 
 /**
- * The order in which members get seeds. A waiting compute is elected by any majority. So members with an old replica come first,
- * because that replica could form a majority with the first seed. Next is the sealed member whose replica in quarantine reaches
- * furthest, so that `restore` puts it back while no other member can vote. Then come members that may have an unreported replica
- * in quarantine.
+ * The order in which members get seeds. It matters because any majority of replicas can elect a waiting compute. Members that still have an
+ * old replica come first, because that replica would form a majority with a seed on another member. Next is the sealed member whose replica
+ * in quarantine reaches furthest, so that `restore` puts that replica back while no other member can vote. Then come members whose pod may
+ * have a replica in quarantine without reporting it.
  */
 export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
@@ -27,8 +27,8 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 }
 
 /**
- * The members that still lack a seed, if they may get it in any order. The order does not matter if none of them has a replica,
- * and none may have later WAL in quarantine.
+ * Lists the members that still lack a seed, but only if the order in which they get their seeds does not matter. That is the case if none
+ * of them has a replica, and none may have WAL in quarantine that lies after the seed.
  */
 export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
   const { input, rescue, present } = scene;
@@ -42,10 +42,9 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 }
 
 /**
- * Removes outdated replicas, and excludes members that have no replica, so that no compute is elected too early. A majority of
- * outdated replicas could elect a compute. And on a member that is neither sealed nor excluded, a compute would create an empty
- * replica. The compute could then win an election with the votes of that replica and the relay. It could also win one after a
- * seed's temporary generation has restarted its walproposer.
+ * The next step that keeps a compute from being elected before all seeds are ready. Outdated replicas are removed, because a majority of
+ * them could elect a compute. Members without a replica or a seal are excluded, because a compute would create an empty replica there. That
+ * empty replica would form a majority with the relay or with a seed.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -65,7 +64,7 @@ export function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): b
   return phase === 'Probing' && readsPartialSegments;
 }
 
-/** The next step towards a seed on this member. Undefined when it has the seed, or there is no such member. */
+/** The next step that is needed to give this member its seed. Undefined if the member already has the seed, or if `member` is undefined. */
 export function plant(scene: Scene, member: Present | undefined): RescueStep | undefined {
   if (member === undefined) return undefined;
   const { input, rescue, seed } = scene;

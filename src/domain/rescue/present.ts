@@ -3,7 +3,7 @@ import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { Rescue } from './rescue.ts';
 
-// The members that take part in a rescue: all but those that its decision has given up.
+// The members that take part in a rescue: all except those that the person's decision has declared gone.
 
 export type Present = ReturnType<typeof presentOf>[number];
 

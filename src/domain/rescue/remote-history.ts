@@ -3,18 +3,18 @@ import type { Baseline } from '../history/record.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-// Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in
-// docs/internals/rescue.md). Such WAL can continue the pageserver's, so comparing their bytes does not rule it out.
+// Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in docs/internals/rescue.md). Such WAL
+// may be identical to the pageserver's up to the pageserver's position, so a comparison with the pageserver would not detect it.
 
-/** Whether remote storage may still have segments of a history that the timeline has left. */
+/** Whether remote storage may still have segments of a history that was replaced or given up. */
 export function mayStorageDiffer(baseline: Baseline | undefined): boolean {
   const { replacedBytes = 0n, replacedEndLsn } = baseline ?? {};
   return replacedBytes > 0n || replacedEndLsn !== undefined;
 }
 
 /**
- * Whether `term` has committed past the end of the segment that contains `position`, and so has overwritten that
- * segment in remote storage.
+ * Whether a compute in `term` has committed WAL past the end of the segment that contains `position`. Safekeepers upload each full segment,
+ * so that compute's WAL has then overwritten the segment in remote storage.
  */
 export function hasFilledSegment(
   replicas: readonly Pick<Replica, 'status'>[],
@@ -35,8 +35,9 @@ interface Leaving {
 }
 
 /**
- * The last LSN in the segments that the rescue gives up, and that stay in remote storage; 0 if there are none. Either a foreign
- * compute has uploaded them, or they are not proven to continue the pageserver's WAL. The baseline may never have got that far.
+ * The last LSN of the WAL that stays in remote storage although the rescue gives it up; 0 if there is none. That WAL is either from a
+ * compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. It may lie after the baseline's end, so the
+ * baseline alone would not show it.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;

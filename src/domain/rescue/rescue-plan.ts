@@ -34,8 +34,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    */
   readonly unusedRemoteLsn?: Lsn | undefined;
   /**
-   * The pageserver's last commit. It is read only while `restore` is to look for WAL in remote storage. Undefined if the
-   * pageserver has not responded.
+   * The time of the pageserver's last commit. It is requested only in the phase in which `restore` looks for WAL in remote storage.
+   * Undefined in other phases, and if the pageserver has not responded.
    */
   readonly pageserverCommit?: PageserverCommit | undefined;
   /**
@@ -47,15 +47,15 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
   readonly membership: Membership | undefined;
   /** The members that the storage controller names, if it has finished a migration that `members` does not show. */
   readonly movedTo?: readonly SafekeeperId[] | undefined;
-  /** The `managed` members whose pod would not come back after a restart. */
+  /** The members whose pod the rescue would restart to run `restore`, but which would not come back after that restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
-  /** The `managed` members whose `restore` can list remote storage, and so finds partial segments. */
+  /** The members whose `restore` container can list the files in remote storage, and so can find partial segments. */
   readonly readers?: ReadonlyMap<SafekeeperId, StorageReader> | undefined;
   /** For each sealed member: where the replica that `restore` moved to quarantine ends, if the pod reports that. */
   readonly quarantined?: ReadonlyMap<SafekeeperId, Lsn | undefined> | undefined;
   /**
-   * The `managed` members that may have a replica in quarantine which their pod has not reported. The member with the
-   * most recent disk comes last.
+   * The members whose pod may have a replica of this timeline in quarantine without reporting it. They are sorted by how recent their disks
+   * seem to be, the most recent last.
    */
   readonly uninspected?: readonly SafekeeperId[] | undefined;
   /**
@@ -69,7 +69,7 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
   readonly ancestry?: Ancestry | undefined;
-  /** A person's decision from the rescue annotation, unless the operator has already handled it. */
+  /** A person's decision from the annotation `safekeeper.dev/rescue`. Undefined once the operator has marked that value as handled. */
   readonly decision?: { readonly id: string; readonly order: RescueOrder } | undefined;
 }
 
@@ -104,10 +104,11 @@ export interface RescuePlan {
   readonly survivor: SafekeeperId | undefined;
   /** A replica that is not copied. The pageserver reads its WAL before the seeds are created. */
   readonly source: SafekeeperId | undefined;
-  /** The LSN at which the timeline goes on. It may become later if more WAL turns up. */
+  /** The LSN at which the timeline goes on. It may increase during the rescue, if more WAL is found. */
   readonly lsn: Lsn;
   /**
-   * The LSN up to which the person's decision promises to keep the WAL. 0 in a rescue that an earlier release began.
+   * The person has agreed to a rescue that keeps the WAL at least up to this LSN. It is 0 if an earlier release of the operator began the
+   * rescue.
    */
   readonly keepLsn: Lsn;
   /** Branches that begin after `lsn`, or in a history that was replaced. */
@@ -129,7 +130,8 @@ export interface RescuePlan {
   /** How many bytes of known commits before `lsn` have been replaced by other WAL. */
   readonly replacedBytes: bigint;
   /**
-   * Members that are unreachable or cannot load their replica, and so may have more WAL. A person has to give them up.
+   * Members that are unreachable or cannot load their replica, and so may have more WAL than the plan keeps. The person's decision has to
+   * declare them gone.
    */
   readonly absent: readonly SafekeeperId[];
   /**
@@ -153,7 +155,7 @@ const RESCUED: ReadonlySet<string> = new Set([
   'StormBrake',
   'RecoveryDisabled',
   'WaitingForWitnesses',
-  // Repairing these replicas needs a member that is unreachable, and that member may never return.
+  // A hollow or damaged replica calls for a rescue too if its repair needs an unreachable member, because that member may never return.
   'ReplicaHollow',
   'ReplicaDamaged',
 ]);
@@ -173,8 +175,8 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 }
 
 /**
- * Plans a rescue, as a pure function. `salt` is the last decision that was handled. It goes into the plan's id, so that
- * an old decision never fits a later loss.
+ * Plans a rescue, as a pure function. `salt` is the last value of the rescue annotation that the operator has handled. It is hashed into
+ * the plan's id, so that an old annotation never matches the plan for a later loss.
  */
 export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
   const input = withoutMixedStorage(given);
@@ -202,8 +204,9 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // If a replica has WAL after a gap, leave `committedLsn` out of the id: that WAL grows while its compute writes, so the id
-  // would keep changing. That is safe: the only possible decision is to retire the timeline, which deletes no WAL.
+  // If a replica has later WAL that the rescue cannot use (`WalBehindGap`), leave `committedLsn` out of the plan's id. A compute may still
+  // be writing to that replica, so the id would keep changing. Leaving it out is safe, because a person can then only retire the timeline,
+  // which deletes no WAL.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
@@ -215,8 +218,8 @@ function withoutMixedStorage(input: RescueInput): RescueInput {
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
 
 /**
- * The plan's id: a hash of the timeline, the lowest LSN that is kept, and all that is given up. The earlier id is kept
- * if the plan has only gained WAL.
+ * Computes the plan's id: a hash of the timeline, the LSN up to which WAL is kept, and all that is given up. If the plan differs from the
+ * earlier plan only by keeping more WAL, it keeps the earlier id, so that a person's decision stays valid.
  */
 function identify(
   { timeline, members, replicas, decision }: RescueInput,
@@ -238,15 +241,16 @@ function identify(
   const idOf = (keepLsn: Lsn, lsn = plan.lsn, from = survivor) =>
     hash([...boundAt(lsn, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
   if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
-  // Release 0.1.1 hashed fewer fields into the id. A decision for a plan that it has stored still counts.
+  // Release 0.1.1 of the operator hashed fewer fields into the id. Still accept a decision for a plan that was stored by that release.
   const isOfRelease =
     decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
-  // While a compute writes, a different replica may be the most advanced at each read. So a change of survivor within
-  // one term keeps the id.
+  // While a compute writes, a different replica may be the most advanced at each read. So the id stays the same if the survivor changes to
+  // another replica whose last WAL is from the same term.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
-  // The WAL that was gained is either new commits, or WAL that the earlier plan listed as lost. Try the id for both
-  // cases.
+  // Check whether the plan differs from the earlier plan only by keeping more WAL. That WAL is either new commits, or WAL that the earlier
+  // plan listed as lost. The two cases give different counts of lost bytes, so compute the hash for each, and compare it with the earlier
+  // id.
   const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
     equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
   );
@@ -265,7 +269,7 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
     status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
-  // If the history was replaced, commits of the old one are not counted here, because `replacedBytes` has them.
+  // If a compute has replaced known WAL, count only the commits of the new history. The replaced commits are counted in `replacedBytes`.
   if (baseline?.replacedBytes !== undefined) return ofReplicas;
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
@@ -276,8 +280,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
 }
 
 /**
- * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan gives up all commits of that
- * compute anyway. Counting each new one would change the plan's id, and so void every decision.
+ * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan does not count such commits, because it
+ * gives up all of them anyway. If it counted them, each new commit would change the plan's id, and no decision would ever match.
  */
 function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
   return [...recorded.values()].some(
@@ -286,8 +290,8 @@ function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: Earli
 }
 
 /**
- * The branches that the plan loses. Once another history has written past a branch point, only the earlier plan shows
- * that this branch is lost.
+ * The branches that are lost under this plan. The earlier plan's list is kept if a compute has replaced known WAL, or if the pageserver
+ * gives no position. Once new WAL has been written past a branch point, only that list shows that the branch is lost.
  */
 function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
   const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';
@@ -308,8 +312,8 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
 }
 
 /**
- * Whether a compute has written its term history to the replica since the loss: it is connected, or has created the
- * replica.
+ * Whether a compute has written its term history to the replica since the loss. That is assumed if the compute is still connected, or if
+ * the replica has no WAL, which means that the compute has created it.
  */
 export function showsCompute(status: ReplicaStatus): boolean {
   const { termHistory, term, computes, hasMetCompute } = status;
@@ -333,7 +337,8 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // WAL in remote storage cannot close a gap before a replica's start if the rescue will not use that WAL.
+  // A replica may begin after the LSN that the plan keeps. WAL in remote storage can fill that gap, but not if a compute on outdated
+  // replicas has overwritten that WAL, because the rescue then does not use it.
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (
@@ -345,8 +350,8 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   const needsExclusion = ({ id, status }: Replica) =>
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
-  // Do not refuse yet if remote WAL may still change the position, or if a running compute can bring all shards to the
-  // same position.
+  // Refuse if the pageserver's shards are at different positions, but only if nothing can still bring them to the same position. WAL in
+  // remote storage, a source replica or a running compute may do that.
   const isFinal =
     plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !plan.hasCompute && plan.source === undefined;
   return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;

@@ -15,7 +15,7 @@ import { abandon, enter, retire } from './transitions.ts';
 // Chooses the next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each step follows from
 // what is observed now and from what the status has stored, so after a crash the next operator can go on.
 
-/** Refusals after which the timeline cannot go on under its id. */
+/** The reasons for refusing a rescue that are permanent. The database can then go on only in a new branch. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);
 
 /** The rescue's next step, as a pure function. Undefined when the rescue has ended, and nothing is left to do. */
@@ -68,15 +68,15 @@ function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | und
 }
 
 /**
- * Begins the rescue in `Probing` if there is nothing to upload. When many timelines are lost at once, that saves one
- * status write for most of them.
+ * Begins the rescue directly in the phase `Probing`, the search for WAL in remote storage, if the pageserver has nothing to upload. That
+ * saves one status write for each timeline, which matters when many are lost at once.
  */
 export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
   const first = nextRescueStep(input, begun);
   return first?.kind === 'SaveState' && first.rescue.phase === 'Probing' ? first.rescue : begun;
 }
 
-/** Whether a person has given up a timeline that cannot go on: by the order `retire`, or by creating the branch that was advised. */
+/** Whether a person has given up a timeline that cannot be rescued: by `retire` in the annotation, or by creating the advised branch. */
 export function isGivenUp(input: RescueInput, id: string, refusal: RescueRefusal | undefined): boolean {
   const { decision, timeline, pageserver } = input;
   if (decision?.order === 'Retire' && decision.id === id) return mayRetire(refusal);
@@ -88,8 +88,8 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 }
 
 /**
- * Resumes a finished rescue when the old compute connects. A compute that caches the safekeepers' addresses may reach
- * them much later.
+ * Reopens a finished rescue if the compute from before the loss connects to the seeds. That can happen long after the rescue has ended,
+ * because a compute may cache the safekeepers' old addresses.
  */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
@@ -121,7 +121,8 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const isOverruled = input.baseline?.conflict !== undefined;
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
-  // An old disk has named former members, and no step may act on those.
+  // The rescue's list of members is outdated: the storage controller has migrated the timeline to other members. Refuse, so that no seed is
+  // created on a former member.
   if (rescue.way === 'Pageserver' && input.movedTo !== undefined)
     return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
   const isUploading = rescue.phase === 'Uploading' || rescue.phase === 'Finalizing';
@@ -129,9 +130,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * Puts `checkpoint_timeout` back before any step that is not part of forcing an upload. Waiting for the pageserver to read WAL
- * from remote storage counts as part of the upload, because an operator that has just started repeats that wait before it goes on
- * with the upload.
+ * The step that restores the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. It comes before any step
+ * that is not part of that upload. The setting stays while the rescue waits for the pageserver to read WAL from remote storage, because a
+ * restarted operator repeats that wait in the middle of an upload.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =
@@ -141,8 +142,8 @@ function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefine
 }
 
 /**
- * Before a rescue is abandoned, asks a person to clear the tombstones that its exclusions have left. Without the
- * rescue, they would be mistaken for a deletion of the timeline.
+ * Before a rescue is abandoned, asks a person to restart each safekeeper that the rescue has excluded, which clears its tombstone. Once no
+ * rescue is under way, the operator would mistake such a tombstone for a deletion of the timeline.
  */
 function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   if (step?.kind !== 'SaveState' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline')

@@ -5,10 +5,10 @@ import { survivorDecision } from '../recovery/proposal.ts';
 import type { Term } from '../term.ts';
 import type { RescuePlan, RescueRefusal } from './rescue-plan.ts';
 
-// The state of a rescue that was decided. A rescue takes one of two *ways*: it copies a survivor, or goes on from the
-// pageserver. The comment on each phase says what the rescue had seen when it entered that phase. Disks and pageservers
-// can fail afterwards, so each step checks again what it relies on. transitions.ts has the moves between phases, and
-// api/stored-rescue.ts the form in the status.
+// The state of a rescue that was decided. A rescue takes one of two *ways*: it copies a survivor, or it creates seeds at the pageserver's
+// position. The comment on each phase says what the rescue had seen when it entered that phase. Disks and pageservers can fail afterwards,
+// so each step checks again what it relies on. transitions.ts has the moves between phases, and api/stored-rescue.ts says how the state is
+// stored in the status.
 
 export type Rescue = SurvivorRescue | PageserverRescue;
 export type RescuePhase = Rescue['phase'];
@@ -40,8 +40,8 @@ export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
   /**
-   * What the rescue had learned before it changed its way, if it set out to create seeds and then chose to copy its source
-   * instead.
+   * Set if the rescue began as one that creates seeds, and then switched to copying its source replica. It keeps the fields from before the
+   * switch.
    */
   readonly detour: Detour | undefined;
 }
@@ -50,23 +50,23 @@ export type Detour = Pick<PageserverFacts, 'term' | 'compute' | 'keepsEmptyRecor
 
 export type SurvivorPhase =
   /**
-   * The pageserver uploads all that it has read, if a crash would otherwise make it need WAL that the survivor lacks. No WAL has
-   * been changed yet.
+   * The pageserver uploads all that it has read. This is needed if a crash would otherwise take it back to an LSN from which it needs WAL
+   * that the survivor lacks. No WAL has been changed yet.
    */
   | { readonly phase: 'Uploading' }
   /**
-   * The survivor ended at `lsn`, which is at least `keepLsn`, and the baseline is now its history. `planRecovery`
-   * copies the survivor. The rescue can no longer be cancelled.
+   * The survivor is copied to the other members by ordinary recoveries (`planRecovery`). When this phase began, the survivor's WAL ended at
+   * `lsn`, which is at least `keepLsn`, and the baseline was reset to the survivor's history. The rescue can no longer be cancelled.
    */
   | ({ readonly phase: 'Copying' } & Quorum)
-  /** Every member is a witness, except those that the decision has given up. */
+  /** Every member has an intact replica, except the members that the person's decision has declared gone. */
   | ({ readonly phase: 'Done' } & Quorum)
   | (Ended & Quorum);
 
 interface Quorum {
   /**
-   * Whether a majority of the members has had the survivor's history. That majority may have committed more since, and
-   * the decision does not give up those commits.
+   * Whether a majority of the members has had the survivor's history at some time during the rescue. A compute may have made new commits on
+   * that majority. So if the quorum is lost again, a new decision is needed, because the first did not give up those commits.
    */
   readonly hadQuorum: boolean;
 }
@@ -74,8 +74,8 @@ interface Quorum {
 export interface PageserverFacts extends CommonFacts, SeedPlan {
   readonly way: 'Pageserver';
   /**
-   * The term of the compute that wrote last, as far as that is known. The seeds name it as their *writer*: it is the last term in
-   * their term history.
+   * The term of the compute that wrote last, as far as that is known. The rescue enters it as the last term in each seed's term history.
+   * The code calls that entry the seed's *writer*.
    */
   readonly term: Term;
   /**
@@ -96,43 +96,44 @@ export type PageserverPhase =
   /** The pageserver uploads all that it has read. Remote storage may still have later WAL, so `lsn` is not final. */
   | { readonly phase: 'Uploading' }
   /**
-   * The pageserver was behind `keepLsn`, and `source` had sound WAL up to there. The pageserver reads that WAL, and no
-   * replica is replaced meanwhile.
+   * The pageserver reads WAL from the replica `source`, up to `keepLsn`. When this phase began, the pageserver was behind that LSN, and
+   * `source` had usable WAL up to it. No replica is replaced in this phase.
    */
   | ({ readonly phase: 'Feeding'; readonly source: SafekeeperId } & Replay)
   /**
-   * The pageserver has uploaded `lsn`. One member gets a seed there, and looks for later WAL in remote storage. One replica is no
-   * majority, so no compute can be elected on it.
+   * One member gets a seed at `lsn`, and looks for later WAL in remote storage. The pageserver has uploaded its data up to `lsn`. One
+   * replica is no majority, so no compute can be elected yet.
    */
   | { readonly phase: 'Probing' }
   /** Remote storage has WAL from `lsn` to `remoteLsn`. One member is the relay that serves this WAL to the pageserver. */
   | { readonly phase: 'Replaying'; readonly remoteLsn: Lsn }
   /**
-   * The rescue is done with remote storage, and the pageserver uploads its data up to the position at which the seeds will begin.
+   * The rescue will read no more WAL from remote storage. The pageserver uploads its data up to the position at which the seeds will begin.
    * The rescue can no longer be cancelled. The status shows this phase as `Uploading`.
    */
   | { readonly phase: 'Finalizing' }
-  /** The pageserver stood at `lsn`, and had uploaded all data before it. Every member gets a seed there. */
+  /** Every member gets a seed at `lsn`. When this phase began, the pageserver was at `lsn`, and had uploaded all data before it. */
   | ({ readonly phase: 'Seeding' } & Replay)
   /**
-   * Every member had a seed at `lsn`, or a compute was elected on the seeds. No replica is replaced. A running compute is taken over,
-   * and the seeds name it as their writer before it is fenced.
+   * A compute that is still running is made to continue on the seeds: its term is entered in their term histories, and then a fence makes
+   * it hold a new election. This phase begins once every member has a seed at `lsn`, or a compute was elected on the seeds. No replica is
+   * replaced in it.
    */
   | ({ readonly phase: 'Resuming' } & Replay)
   /**
-   * All shards were at the same position, and Postgres could not start there. The rescue writes one WAL record at
-   * `lsn`.
+   * The rescue writes one WAL record at `lsn`, because Postgres could not start there without it. When this phase began, all shards were at
+   * the same position.
    */
   | ({ readonly phase: 'Appending' } & Replay & OwnRecord)
-  /** A majority had the seeds, and reached the pageserver's position. The baseline begins at `lsn`. */
+  /** A majority of the members had seeds, and one of those replicas reached the pageserver's position. The new baseline begins at `lsn`. */
   | ({ readonly phase: 'Done' } & Replay & OwnRecord)
   | (Ended & Replay & OwnRecord);
 
 interface Replay {
   /**
-   * Whether the pageserver has read all usable WAL in remote storage. If it has not, the rescue checks remote storage
-   * again after its next upload. From `Seeding` on, this is false only if a compute was elected before the replay had
-   * ended.
+   * Whether the pageserver has read all usable WAL in remote storage. While this is false, the rescue looks in remote storage again after
+   * the pageserver's next upload. From the phase `Seeding` on, it is false only if a compute was elected before the pageserver had finished
+   * reading.
    */
   readonly isReplayed: boolean;
 }
@@ -154,16 +155,16 @@ export type Ended =
 
 /**
  * What is known of a running compute.
- * - `Found`: it has asked a seed for a vote. The seeds are made to name it as their writer.
- * - `Fenced`: all seeds name it as their writer, and a fence makes it hold a new election.
+ * - `Found`: it has asked a seed for a vote. The rescue enters its term in the seeds' term histories.
+ * - `Fenced`: all seeds have its term in their term histories, and a fence makes it hold a new election.
  * - `Resumed`: it has sent its WAL to the seeds, with all commits that were known to be lost.
- * - `Stuck`: it does not send its WAL, which it has probably removed.
- * - `Foreign`: it has written another history.
- * - `Started`: a compute was elected, and nothing proves that it has the lost WAL, so it may be a new one.
+ * - `Stuck`: it does not send its WAL, probably because it has already removed those WAL files.
+ * - `Foreign`: it has started on outdated replicas, and written another history.
+ * - `Started`: a compute was elected, and nothing proves that it has the lost WAL, so it may be a newly started compute.
  */
 export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
 
-/** The phase as people see it. */
+/** The phase that the status shows. `Finalizing` is shown as `Uploading`. */
 export function shownPhaseOf({ phase }: Rescue): Exclude<RescuePhase, 'Finalizing'> {
   return phase === 'Finalizing' ? 'Uploading' : phase;
 }
@@ -178,10 +179,7 @@ export function hasReplayed(rescue: Rescue): boolean {
   return 'isReplayed' in rescue ? rescue.isReplayed : rescue.phase === 'Finalizing';
 }
 
-/**
- * Whether a replica that begins at `lsn` may be this rescue's seed. It cannot be in the phases in which `lsn` may still
- * change.
- */
+/** Whether a replica that begins at `lsn` may be a seed of this rescue. False in the phases in which `lsn` is not settled yet. */
 export function mayHaveSeeds({ phase }: PageserverRescue): boolean {
   return phase !== 'Uploading' && phase !== 'Feeding' && phase !== 'Finalizing';
 }
@@ -197,8 +195,8 @@ export function awaitsCompute(rescue: Rescue): boolean {
 }
 
 /**
- * The fingerprint by which the old compute is recognized. Undefined if its bytes begin before the seeds, because a
- * compute does not send those again.
+ * The fingerprint of the last commits before the loss. A compute that sends matching WAL is proven to be the compute from before the loss.
+ * Undefined if the fingerprinted WAL begins before the seeds, because a compute sends only WAL from the seeds' start on.
  */
 export function awaitedCommits(rescue: Rescue | undefined): Fingerprint | undefined {
   if (rescue?.phase !== 'Resuming' || rescue.lastCommits === undefined) return undefined;
@@ -211,14 +209,17 @@ export function acceptanceOf(rescue: Rescue): string {
 }
 
 /**
- * Whether `restore` may replace replicas for this rescue. After these phases a compute may have written, so any further
- * loss needs a new decision.
+ * Whether `restore` may replace replicas in the rescue's current phase. In later phases a compute may have written new commits, so
+ * replacing a replica then needs a new decision.
  */
 export function replacesReplicas({ phase }: Rescue): boolean {
   return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);
 }
 
-/** A rescue can be cancelled until it copies the survivor, or until it is done with the WAL in remote storage. */
+/**
+ * A rescue can be cancelled until it begins to copy the survivor. With seeds, it can be cancelled until the pageserver has read the usable
+ * WAL in remote storage, or the rescue has found that there is none.
+ */
 export function mayCancel(rescue: Rescue): boolean {
   return ['Uploading', 'Feeding', 'Probing', 'Replaying'].includes(rescue.phase) && !hasReplayed(rescue);
 }
@@ -228,8 +229,8 @@ export function msInPhase({ wallTimeMs }: { readonly wallTimeMs: number }, { sin
 }
 
 /**
- * How long a whole rescue may take before it counts as overlong. A limit for each phase would not do, because a rescue
- * can keep going back to earlier phases.
+ * After this time a rescue counts as taking too long, and a person may give up the timeline. A limit for each phase would not be enough,
+ * because a rescue can keep going back to earlier phases.
  */
 const RESCUE_MS_MAX = 15 * 60_000;
 

@@ -15,9 +15,9 @@ export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | un
 }
 
 /**
- * The baseline for the survivor's history. A replica that lacks commits of the survivor then counts as hollow. A witness that
- * merely lags stays a witness, unless the decision has given up members: in that case the lagging witness may be needed for a
- * majority, so it must have all commits.
+ * The new baseline for a rescue that copies a survivor. With this baseline, a replica that lacks commits of the survivor counts as hollow.
+ * An intact replica that merely lags is exempt, unless the decision has declared members gone. In that case the lagging replica may be
+ * needed for a majority, so it must have all commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
@@ -26,8 +26,8 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // The survivor may have forgotten some of its commits in a restart. The plan knows them from peers and from the baseline.
-  // If one history has replaced another, the plan's furthest commit may be of the other one.
+  // The survivor's own commit position may be too low after a restart, so also use the commits that the plan knows from peers and from the
+  // baseline. Do not use the plan's if a compute has replaced known WAL, because they may belong to another history than the survivor's.
   const plannedLsn = rescue.replacedBytes === 0n ? rescue.committedLsn : INVALID_LSN;
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, plannedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
@@ -59,8 +59,8 @@ function baselineOfSeeds(input: RescueInput, rescue: PageserverRescueIn<'Done'>)
 }
 
 /**
- * The commits that a compute has made on the seeds, as far as the old baseline already has them. The new baseline keeps
- * them, because dropping them would count as giving them up.
+ * The commits that a compute has made on the seeds, as far as the operator has already stored them in the old baseline. The new baseline
+ * keeps them, because a baseline that ended before them would count them as given up.
  */
 function committedOnSeeds({ observation, baseline }: RescueInput, rescue: PageserverRescueIn<'Done'>) {
   if (baseline === undefined || baseline.endLsn <= rescue.lsn) return undefined;

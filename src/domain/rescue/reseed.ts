@@ -19,26 +19,24 @@ import { followCompute, followNewWal, awaitRefill } from './new-wal.ts';
 
 type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 
-/**
- * Within this time, a pageserver with the default `compaction_period` has flushed everything that it will ever flush.
- */
+/** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long the rescue waits before it has the pageserver drop WAL records that change no data. Dropping them takes all
- * timelines of the tenant back to their last upload, so each of their rescues first gets time to store that it agrees.
+ * How long the rescue waits before it makes the pageserver drop WAL records that change no data. Dropping them takes every timeline of the
+ * tenant back to its last upload. The wait gives the rescues of those timelines time to prepare, by lowering their stored `keepLsn`.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
 /**
- * If the pageserver stops within this many bytes of the end of the remote WAL, it has reached an incomplete record. If it stops
- * earlier, it may merely be slow.
+ * If the pageserver stops within this many bytes of the end of the WAL in remote storage, the rest is probably one incomplete record. If it
+ * stops earlier, it may merely be slow, so the rescue waits longer.
  */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
 /** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
 const POD_AGE_MAX_MS = 15_000;
 
-/** Has the pageserver upload all that it has read. Its position has to be at least `keepLsn`. */
+/** The step of the phase `Uploading`: makes the pageserver upload all that it has read, once it has read at least up to `keepLsn`. */
 export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   const { input, rescue, position } = scene;
   const { lowestLsn: lsn } = position;
@@ -49,8 +47,8 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
 });
 
 /**
- * The pageserver reads the WAL of the source, a replica that is not copied. The baseline proves that no later term has
- * replaced this WAL.
+ * The step of the phase `Feeding`: the pageserver reads the WAL of the source replica. That WAL can be marked as committed, because the
+ * baseline proves that no later term has replaced it.
  */
 export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
@@ -61,8 +59,8 @@ export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
 });
 
 /**
- * One member gets a seed, and looks for later WAL in remote storage. `restore` finds partial segments too, whereas a
- * safekeeper finds only whole ones.
+ * The step of the phase `Probing`: one member gets a seed, and looks for later WAL in remote storage. `restore` finds both whole and
+ * partial segments there, whereas a safekeeper finds only whole segments.
  */
 export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first) => {
   const { input, rescue, seed } = scene;
@@ -82,13 +80,16 @@ export const probe = phaseWithSeed<PageserverRescueIn<'Probing'>>((scene, first)
   };
 });
 
-/** The pageserver reads remote WAL through a relay. The relay stays until that WAL is uploaded, because a crash would lose it again. */
+/**
+ * The step of the phase `Replaying`: the pageserver reads WAL from remote storage through a relay. The relay stays until the pageserver has
+ * uploaded what it read, because the pageserver would need that WAL again after a crash.
+ */
 export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, relay) => {
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
-  // The relay has to be created again, and its WAL ends in a partial segment. Only a probe can fetch that segment, so
-  // start over.
+  // The relay is gone, and the WAL that it served ends in a partial segment. That segment is fetched only when `restore` searches remote
+  // storage in the phase `Probing`, so go back to the phase before that search.
   if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
     return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
@@ -105,13 +106,14 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   });
 });
 
-/** Has the pageserver upload its data up to its final position, once the rescue is done with remote storage. */
+/** The step of the phase `Finalizing`: makes the pageserver upload its data up to the position at which the seeds will begin. */
 export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { input, rescue, position, present } = scene;
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // A seed replaces the relay first. The relay would otherwise send WAL records again that the pageserver has dropped.
+  // Replace the relay with a seed before forcing the upload. The upload may make the pageserver drop WAL records that change no data, and
+  // the relay would send those records again.
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
 });
@@ -119,7 +121,8 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 /** Every member gets a seed at the final position. */
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
-  // The shards are at different positions. Only a running compute can bring them to the same one.
+  // If the pageserver's shards are at different positions, only a running compute can bring them to the same position. So create one seed,
+  // and wait whether a compute connects to it.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -132,8 +135,8 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 });
 
 /**
- * Wraps the step of each phase in this file. The step is taken only if the pageserver and all members have responded,
- * and no better WAL has turned up.
+ * Adds the checks that all phases in this file share to a phase's `step`. The step is taken only if the pageserver and all members have
+ * responded, no compute was elected on the seeds, and no replica has more WAL than the plan knew of.
  */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
   return (input: RescueInput, rescue: Current): RescueStep => {
@@ -155,8 +158,8 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
 }
 
 /**
- * Wraps each phase that creates seeds, and chooses the member that gets the first. One replica is no majority, so no
- * compute starts while only `first` has a seed.
+ * Adds the checks that the phases which create seeds share to a phase's `step`, and chooses `first`, the member that gets the first seed.
+ * One replica is no majority, so no compute can start while only `first` has a seed.
  */
 function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
   return phase<Current>((scene) => {
@@ -186,8 +189,8 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Makes `restore` look for partial segments. `restore` creates a relay if it finds WAL, a seed if it finds none, and
- * nothing if it fails. Returns undefined if `restore` has found no WAL, or if the plan does not read partial segments.
+ * The step that makes `restore` look for partial segments in remote storage. `restore` creates a relay if it finds WAL, a seed if it finds
+ * no WAL, and nothing if it fails. Returns undefined if `restore` has found no WAL, or if the plan does not include this search.
  */
 function probeByRestore(
   { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
@@ -226,10 +229,9 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 }
 
 /**
- * Whether remote storage may have another history than the pageserver. The names of whole segments have no term, so they do not
- * show their history. Remote storage is therefore distrusted if a history was replaced. It is also distrusted if a foreign
- * compute has filled the segment that contains the pageserver's position, because that compute has then overwritten the segment
- * in remote storage.
+ * Whether remote storage may have another history than the pageserver. The file name of a whole segment has no term, so it does not show
+ * which history the segment belongs to. So this is true whenever known WAL was replaced or given up. It is also true if a compute on
+ * outdated replicas has filled the segment that contains the pageserver's position, and so has overwritten that segment in remote storage.
  */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline)) return true;
@@ -243,8 +245,9 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // The pageserver never uploads WAL records that change no data, and a source would send them again if they were
-  // dropped. So the source is copied instead, or the records are kept.
+  // The pageserver's last WAL records change no data, so it will never upload them. Making it drop them does not help if a source replica
+  // exists, because the source would send them again. In that case, copy the source instead of creating seeds, or go on without that
+  // upload.
   const source = sourceOf(scene);
   // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
@@ -274,8 +277,8 @@ function hasReplayEnded(
   const isShort = leftBytes < LONG_RECORD_BYTES;
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // The pageserver must have read from the relay. If it is not connected, its standstill does not mean that the WAL
-    // has ended.
+    // A pageserver that stops advancing shows the end of the WAL only if it has read from the relay. Otherwise it may simply not be
+    // connected yet.
     (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

@@ -5,13 +5,13 @@ import type { Present } from './present.ts';
 import type { PageserverRescueIn } from './rescue.ts';
 import type { Seed } from './seed.ts';
 
-// What the phases of a rescue with seeds know.
+// The input for the phases in which a rescue prepares and creates seeds.
 
 export type Reseeding = PageserverRescueIn<
   'Uploading' | 'Feeding' | 'Probing' | 'Replaying' | 'Finalizing' | 'Seeding'
 >;
 
-/** The input of each such phase, once the pageserver and all members have responded. */
+/** The input for a phase that prepares or creates seeds, once the pageserver and all members have responded. */
 export interface Scene<Current extends Reseeding = Reseeding> {
   readonly input: RescueInput;
   readonly rescue: Current;

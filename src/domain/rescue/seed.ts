@@ -8,23 +8,28 @@ import { INITIAL_TERM, type Term } from '../term.ts';
 // Seeds and relays ("A rescue" in docs/internals/rescue.md). A seed is a replica without WAL that begins at the
 // pageserver's position.
 
-/** `Seed.lastCommitUs` if the pageserver has no commit of the timeline. */
+/** The value of `Seed.lastCommitUs` that means that the pageserver has no commit of the timeline. */
 export const NO_COMMIT = 0n;
 
 export interface Seed {
   readonly lsn: Lsn;
-  /** If set, the seed is a relay: it claims the WAL up to here, and its safekeeper serves that WAL from remote storage. */
+  /**
+   * If set, the replica is a relay instead of a seed: it claims to have WAL up to this LSN, which its safekeeper reads from remote storage.
+   */
   readonly relayUntilLsn: Lsn | undefined;
   /**
    * If set, `restore` lists remote storage first, and creates a relay instead of the seed if it finds later WAL there.
    */
   readonly isProbe?: boolean | undefined;
   /**
-   * Only for a probe. Remote WAL is used only if its last commit before `lsn` has this time, which is that of the
-   * pageserver's last commit.
+   * The time of the pageserver's last commit. Set only together with `isProbe`. `restore` uses the WAL in remote storage only if the last
+   * commit before `lsn` in that WAL has the same time.
    */
   readonly lastCommitUs?: bigint | undefined;
-  /** The term of the compute that wrote last, as far as that is known. The seed names it as its writer, and has no higher term. */
+  /**
+   * The term of the compute that wrote last, as far as that is known. It becomes the last term in the seed's term history, and the seed
+   * gets no higher term.
+   */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
   readonly foreignTerm: Term | undefined;
@@ -41,7 +46,7 @@ export function seedSettings({ lsn, relayUntilLsn, membership, pgVersion }: Seed
   return { membership, server, startLsn: lsn, commitLsn: relayUntilLsn ?? lsn };
 }
 
-/** The term that the seed names as its last writer. A relay names none, so that nobody takes it for a replica with WAL. */
+/** The term to enter in the seed's term history. A relay gets term 0, so that nobody mistakes it for a replica with WAL of its own. */
 export function writerOf({ relayUntilLsn, term }: Seed): Term {
   return relayUntilLsn === undefined ? term : INITIAL_TERM;
 }
@@ -56,7 +61,7 @@ export function isSeed(status: ReplicaStatus, { lsn, relayUntilLsn }: Pick<Seed,
   return timelineStartLsn === lsn && flushLsn === (relayUntilLsn ?? lsn) && termHistory.length <= 1 && !hasWal(status);
 }
 
-/** Whether the replica is a relay that begins at the seed, however far it reaches. */
+/** Whether the replica is a relay that begins at the seed's LSN, regardless of where the relay's WAL ends. */
 export function isRelayFrom(status: ReplicaStatus, { lsn }: Pick<Seed, 'lsn'>): boolean {
   return isRelay(status) && isSeed(status, { lsn, relayUntilLsn: status.flushLsn });
 }
@@ -66,7 +71,7 @@ export function hasGoneOn(status: ReplicaStatus, { lsn }: Pick<Seed, 'lsn'>): bo
   return status.timelineStartLsn === lsn && (hasWal(status) || (status.termHistory ?? []).length > 1);
 }
 
-/** Whether the replica has WAL of the timeline that the seed would cut off. */
+/** Whether the replica has usable WAL after `lsn`, which a seed at `lsn` would cut off. WAL of another history does not count. */
 export function isBeyond(
   status: ReplicaStatus,
   { lsn, foreignTerm }: Pick<Seed, 'lsn' | 'foreignTerm'>,
@@ -77,8 +82,8 @@ export function isBeyond(
 }
 
 /**
- * Why `restore` must not create the seed that its roster names; undefined if it may. The roster may be old. The
- * timeline may then have gone on, and the seed would vote without that WAL.
+ * Why `restore` must not create the seed that the pod's roster asks for; undefined if it may. The roster may be outdated, and a compute may
+ * have written WAL since. The seed would lack that WAL, but could still vote in elections.
  */
 export function objectionToSeed(
   seed: Seed,
@@ -87,8 +92,8 @@ export function objectionToSeed(
   history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
-  // Without generations, a peer's "deleted" is no deletion: the rescue itself has excluded the members that had neither
-  // a replica nor a seal.
+  // In a timeline without membership generations, read a peer's response "deleted" as "not found". That response comes from the rescue
+  // itself, which has excluded the members that had neither a replica nor a seal.
   for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
@@ -99,7 +104,11 @@ export function objectionToSeed(
   for (const [id, status] of statuses) {
     const hasMore =
       status !== undefined && (isBeyond(status, id === own.id ? seed : end, history) || hasGoneOn(status, seed));
-    if (hasMore) return { isFinal: true, message: `safekeeper ${id} has the timeline from ${formatLsn(seed.lsn)} on` };
+    if (hasMore)
+      return {
+        isFinal: true,
+        message: `safekeeper ${id} has WAL after ${formatLsn(seed.lsn)}, or has already elected a compute`,
+      };
   }
   return undefined;
 }
@@ -107,10 +116,10 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The temporary, or *borrowed*, configuration that lets a safekeeper create a seed despite a tombstone. A safekeeper overrides a
- * tombstone only for a generation above 0. The configuration has no members on purpose. A walproposer would adopt any members
- * that it names, and wait for them for ever. If it names none, the walproposer merely restarts. `newMembers` only marks the
- * configuration as borrowed.
+ * The temporary membership configuration with which a seed is created despite a tombstone. The code calls it *borrowed*. It is needed
+ * because a safekeeper overrides a tombstone only for a generation above 0. It has no members on purpose: a walproposer would adopt any
+ * listed members and wait for them for ever, whereas with an empty list it merely restarts. `newMembers` only serves to recognize this
+ * configuration later.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };
@@ -122,15 +131,15 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
- * The start LSN that a seed has for a moment, while it reads remote WAL from before its true start. The start has to be lowered
- * because a safekeeper hashes nothing before the start of its timeline. No real timeline begins at this LSN, so the value also
- * shows that the true start has to be put back.
+ * The start LSN that a seed is given for a moment, so that its safekeeper can read WAL from before the seed's true start in remote storage.
+ * A safekeeper computes no WAL digest before a replica's start. No real timeline begins at this LSN, so an operator that finds this value
+ * knows that the true start has to be put back.
  */
 export const LOWERED_START_LSN = toLsn(1n);
 
 /**
- * A safekeeper's response without the effects of the rescue itself. The tombstone of an exclusion becomes "not found",
- * and a borrowed configuration and a lowered start are undone.
+ * Hides the rescue's own temporary changes in a safekeeper's response. "Deleted", which an exclusion causes, becomes "not found". A seed's
+ * temporary configuration (`borrowedBy`) and temporary start (`LOWERED_START_LSN`) are replaced with the true values.
  */
 export function withoutTrace(answer: Answer): Answer {
   if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };

@@ -30,9 +30,9 @@ export interface SourceInput extends Evidence {
 }
 
 /**
- * Chooses how the best replica is used. It is copied as the survivor only if that gives up nothing that seeds could
- * keep, and keeps nothing that was never committed. Otherwise it is the source: the pageserver reads its usable WAL.
- * Without a pageserver it is always copied.
+ * Chooses whether the most advanced usable replica is the survivor, which is copied, or the source, which only the pageserver reads. It is
+ * the survivor only if two things hold: a rescue with seeds could keep no more WAL, and the replica has no WAL that a later term has
+ * replaced. If the pageserver's position is not known, the replica is always the survivor.
  */
 export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
@@ -47,14 +47,16 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // Remote storage has later WAL than the replica. The replica may end in WAL that a later term has replaced, so the
-  // pageserver reads it only if every member is ahead of the pageserver. No member could get the first seed otherwise.
+  // If remote storage has later WAL than the replica, use remote storage instead, because the replica may end in WAL that a later term has
+  // replaced. The exception is when every member is ahead of the pageserver. No member could then get a seed without losing WAL, so the
+  // pageserver reads the replica first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
-  // Prefer seeds if the old compute may still send the WAL up to a branch point, because only seeds show whether a compute is the
-  // old one. No compute can send that WAL once the history was replaced.
+  // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
+  // only a rescue with seeds can tell that compute from a new one. That chance is gone once another compute has replaced known WAL.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
-  // Seeds are refused if a damaged replica has more WAL, and the branch that is left then would lack commits of the best replica.
+  // Do not prefer seeds if a damaged replica has more WAL than the best replica. A plan with seeds would then be refused, and the database
+  // would have to go on in a new branch from the pageserver, which would lack commits of the best replica.
   const maySeed = !input.replicas.some(
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
@@ -64,15 +66,16 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * The damaged replica whose last WAL the pageserver lacks only because no compute has marked it as committed. That WAL may have been
- * acknowledged, so no seed may cut it off. A damaged replica is never copied, but the pageserver can read it, because it checks each
- * record's checksum. Undefined if the pageserver has not read all known commits: the damage may be what stops it.
+ * Chooses a damaged replica as the source, if the pageserver lacks its last WAL only because no compute has marked that WAL as committed.
+ * Clients may have been told of commits in that WAL, so no seed may cut it off. A damaged replica is never copied, but the pageserver can
+ * read it safely, because the pageserver checks each record's checksum. Returns undefined if the pageserver has not read all known commits,
+ * because the damage may then be what stops it.
  */
 function damagedSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
   if (pageserver.kind !== 'Position' || pageserver.lowestLsn < committedLsn) return undefined;
   const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
-  // A streaming compute commits that WAL itself, and writes more.
+  // Do not use a replica that a compute is streaming to. That compute marks the replica's last WAL as committed by itself, and writes more.
   if (best === undefined || best.compute === 'Streaming') return undefined;
   const lsn = soundEnd(baseline, best);
   return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
@@ -94,8 +97,8 @@ function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | un
 }
 
 /**
- * The most advanced candidate from which the timeline can go on. A replica that has less than the baseline qualifies too,
- * because it may be the most that still exists. Without a pageserver to compare with, only a witness qualifies.
+ * The most advanced candidate from which the timeline can go on. A replica that lacks commits in the baseline qualifies too, because no
+ * better replica may be left. If the pageserver's position is not known, only an intact replica qualifies.
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
@@ -103,7 +106,7 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
     const { id, status } = replica;
     if (status === undefined || isRelay(status) || awaitsPageserver(replica, recorded, ingested)) return [];
     const flushLsn = soundEnd(baseline, status);
-    // An unknown term disqualifies a replica only if that term has written WAL there.
+    // A replica whose term history contradicts the baseline is skipped only if it has WAL after the point where the two diverge.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
     if (isOther || differsFromPageserver(status) || (status.lastLogTerm === foreignTerm && !isWitness(replica)))
       return [];
@@ -120,10 +123,10 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 }
 
 /**
- * Whether remote storage may have more of the segment in which the replica ends. A safekeeper reads its own file instead of that
- * remote segment, and a copy of the replica would overwrite the segment. If the replica may lag, nobody knows how far the others
- * got. Without `restore`, the replica would have to be deleted to check the remote segment. In that case the function returns
- * true only if known commits fill the segment.
+ * Whether remote storage may have more WAL of the replica's last segment than the replica has. Copying the replica would lose that WAL,
+ * because the safekeepers would later overwrite the remote segment. The replica's safekeeper cannot check, because it reads its own file
+ * instead of the remote segment. In pods with `restore`, this is true if known commits lie after the replica's end, or if the replica may
+ * lag unnoticed. In other pods a check would require deleting the replica, so this is true only if known commits fill the segment.
  */
 function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;
@@ -133,8 +136,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 }
 
 /**
- * Whether the replica may lag without the pageserver showing it, because the pageserver has restarted since its last
- * commit. That matters only where safekeepers upload their WAL.
+ * Whether the replica may have lagged behind the lost ones without the operator noticing. The pageserver's position would normally show
+ * such a lag, but not if the pageserver has restarted since its last commit. False if the replica shows no upload to remote storage,
+ * because no later WAL is to be found there.
  */
 function mayLagUnseen({ lastCommit, baseline }: SourceInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;

@@ -24,15 +24,15 @@ export type RescueStep =
   | { readonly kind: 'Wait'; readonly on: RescueWait; readonly id?: SafekeeperId }
   | { readonly kind: 'Refuse'; readonly refusal: RescueRefusal }
   /**
-   * Makes the pageserver upload what it has in memory. It never uploads WAL records that change no data, but can be
-   * made to drop them.
+   * Makes the pageserver upload what it has in memory. A pageserver never uploads WAL records that change no data, so `dropsEmptyRecords`
+   * makes it drop such records instead.
    */
   | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
   /** Puts back the tenant's `checkpoint_timeout`, which `ForceUpload` has changed. */
   | { readonly kind: 'ResetCheckpointTimeout' }
-  /** Tells a replica that its WAL is committed up to `lsn`, so that the pageserver takes it. */
+  /** Tells a replica that its WAL is committed up to `lsn`. The pageserver reads only committed WAL. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
-  /** Writes and commits a WAL record that changes no data at `lsn`, as the leader of `term`. */
+  /** Writes a WAL record that changes no data at `lsn`, and marks it as committed, as a compute elected in `term` would. */
   | {
       readonly kind: 'AppendRecord';
       readonly ids: readonly SafekeeperId[];
@@ -41,8 +41,9 @@ export type RescueStep =
       readonly pgVersion: number;
     }
   /**
-   * Has the seed on this member read the last commit before `lsn` from remote storage, and compares it with the pageserver's. The
-   * rescue goes on as `ifSame` only if the two are proven to be the same, and as `otherwise` if they differ or cannot be compared.
+   * Checks that the WAL in remote storage continues the pageserver's WAL. It reads the last commit before `lsn` from remote storage,
+   * through this member's seed, and compares it with the pageserver's last commit. The rescue's next state is `ifSame` if the two are
+   * proven to be the same commit, and `otherwise` if they differ or cannot be compared.
    */
   | {
       readonly kind: 'CompareRemoteWal';
@@ -52,16 +53,18 @@ export type RescueStep =
       readonly ifSame: Rescue;
       readonly otherwise: Rescue;
     }
-  /** Puts back a seed's true start LSN, after an operator has died during `CompareRemoteWal`. */
+  /**
+   * Puts back a seed's true start LSN. `CompareRemoteWal` lowers that LSN for a moment, and the operator may have crashed in that moment.
+   */
   | { readonly kind: 'ResetStart'; readonly id: SafekeeperId; readonly lsn: Lsn }
-  /** Lets `planRecovery` copy the survivor. */
+  /** Leaves the copying of the survivor to the ordinary recovery plan (`planRecovery`). */
   | { readonly kind: 'Copy' }
   /** Restarts the pod. Its `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
   | {
       readonly kind: 'Restart';
       readonly id: SafekeeperId;
       readonly seed: Seed | undefined;
-      /** All members that still lack this seed, `id` included. Set only if they may get it in any order. */
+      /** All members that still lack this seed, including `id`. Set only if the order in which they get their seeds does not matter. */
       readonly seedsOn?: readonly SafekeeperId[];
     }
   /**
@@ -69,21 +72,21 @@ export type RescueStep =
    * without them.
    */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
-  /** A person has to move the replica's directory away, because no `restore` can. */
+  /** A person has to move the replica's directory away, because the operator cannot restart this safekeeper with `restore` to do that. */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
   /** A person has to restart the safekeeper, which then forgets its tombstone. */
   | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
   /**
-   * Deletes the replica and leaves a tombstone, which keeps computes from creating it again. On a member without a
-   * replica, `seed` is created first. That fails if the timeline has a directory there, so a replica that was not
-   * loaded is never deleted.
+   * Deletes the replica and leaves a tombstone, which keeps computes from creating the replica again. If the member reports no replica,
+   * `seed` is created there first, as a test: the creation fails if the timeline's directory exists. So this step never deletes a replica
+   * that the safekeeper has merely failed to load.
    */
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Makes a seed name the compute's term as its last `writer`, and sets the seed's own term to `vote`.
-   * `ResetGeneration` also resets the temporary generation that let the seed be created despite a tombstone. It does
-   * both in one write, because a vote that the seed gave between two writes would count later.
+   * Sets a seed's term history to the single term `writer`, which is the compute's, and sets the seed's current term to `vote`.
+   * `ResetGeneration` also resets the temporary generation with which the seed was created despite a tombstone. It makes all changes in one
+   * request. Between two requests the seed could give a compute a vote, which would still count afterwards.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

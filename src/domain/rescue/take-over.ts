@@ -26,10 +26,13 @@ import { hasGoneOn, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter, save } from './transitions.ts';
 
-// How a rescue takes over a compute that has outlived the replicas, so that it goes on writing to the seeds.
+// Lets a compute that has kept running through the loss of its replicas go on writing to the seeds. The code calls this a *take-over*.
 
 type Resuming = PageserverRescueIn<'Resuming'>;
-/** `Unproven`: the compute behaves like the old one, but its bytes cannot be compared. It is stored as `Started`. */
+/**
+ * `Unproven`: the compute behaves like the compute from before the loss, but its WAL cannot be compared with the baseline's fingerprint to
+ * prove that. The status stores this as `Started`.
+ */
 type Verdict = ComputeState | 'Unproven';
 type Writer = Pick<PageserverFacts, 'term' | 'compute' | 'foreignTerm' | 'hasCompute'>;
 
@@ -38,9 +41,9 @@ export const COMPUTE_RECONNECT_MS = 3_000;
 const RESUME_MS_MAX = 20_000;
 
 /**
- * Takes a running compute over: every seed names the compute's term as its last writer, and only then a fence has the
- * compute elected again. In the other order Postgres would panic, because its walproposer would be elected with a log
- * that another term has written last. The compute then sends all its WAL from the seeds' position.
+ * Lets a compute that is still running continue on the seeds. First the compute's term is entered as the last term in every seed's term
+ * history. Only then does a fence make the compute hold a new election, after which it sends all its WAL from the seeds' start on. The
+ * order matters: Postgres panics if its walproposer wins an election and finds that another term wrote the replicas' last WAL.
  */
 export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   const news = learnWriter(input, rescue);
@@ -62,9 +65,9 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence, so that a new compute is elected without one. A compute that is elected after the fence may be the
- * old one, and a person would then have to decide whether the lost branches are still lost. The delay is also needed if
- * a member is gone, because the last seed has then only just completed the majority that a new compute needs.
+ * Delays the fence, so that a newly started compute has time to be elected before it. A compute that is elected after the fence might be
+ * the compute from before the loss, and a person would then have to decide whether the lost branches are still lost. The delay is also
+ * needed if a member is gone, because the seeds then form a majority only once the last of them is created.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -72,7 +75,7 @@ function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | und
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
-/** Raises the seeds' term. It checks for a majority first, because seeds can be lost again before the fence. */
+/** Raises the seeds' term. If a member has lost its seed again, this first checks that the remaining seeds are still a majority. */
 function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Present[], highest: Term): RescueStep {
   const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
   const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
@@ -90,7 +93,7 @@ function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Prese
   return naming ?? enter(input, rescue, { phase: 'Resuming', isReplayed, compute: 'Fenced' });
 }
 
-/** Waits for the WAL of a compute that was elected on the seeds, and judges whether that is the old compute. */
+/** Waits for the WAL of a compute that was elected on the seeds, and decides whether it is the compute from before the loss. */
 function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
@@ -101,7 +104,7 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
   const mayBeOld = continuity === 'Unknown' ? isElectedLate(input, rescue, elected) : continuity === 'Yes';
   const hasNothingToProve = rescue.committedLsn <= rescue.lsn && rescue.lostBranches.length === 0;
   const verdict = !mayBeOld ? 'Started' : continuity === 'Yes' || hasNothingToProve ? 'Resumed' : 'Unproven';
-  // Wait for the lost WAL only from the old compute. A new compute never sends it.
+  // Wait for the lost WAL only if this may be the compute from before the loss. A newly started compute does not have that WAL.
   const goalLsn = mayBeOld ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>
     status?.compute === 'Streaming' && status.commitLsn >= goalLsn ? id : [],
@@ -109,7 +112,8 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
   if (waitedMs >= COMPUTE_RECONNECT_MS && areMajority(sent, members.sets)) return endWith(input, rescue, verdict);
   const isMoving = elected.some(({ id }) => unmovedForMs(memory, id, nowMs) < COMPUTE_RECONNECT_MS);
   const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
-  // Wait longer only while WAL arrives. A compute that fails to start is elected again and again, and writes nothing.
+  // Wait longer than `RESUME_MS_MAX` only while WAL is arriving. Elections alone are no progress: a compute that fails to start is elected
+  // again and again, and writes nothing.
   if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || mayBeOld) && waitedMs < 10 * RESUME_MS_MAX))
     return { kind: 'Wait', on: 'Compute' };
   if (mayBeOld && !hasWritten) return endWith(input, rescue, 'Stuck');
@@ -119,8 +123,9 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the compute was elected as late as the old one would be: after the fence, or after a seed's temporary generation has
- * restarted its walproposer. That is a reason to wait for the lost WAL, but no proof, because a new compute can be slow.
+ * Whether the compute was elected only after a step that restarts its walproposer: a fence, or the creation of a seed with a temporary
+ * generation. The compute from before the loss needs such a restart, whereas a new compute does not. So this is a reason to wait for the
+ * lost WAL. It is no proof, because a new compute can be slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -128,9 +133,9 @@ function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: read
 }
 
 /**
- * Ends the take-over, but only if the next compute could start. That has two conditions, which do not matter while this compute
- * runs. A shard that was ahead of the seeds must have advanced with this compute's WAL. And if the compute has written no WAL,
- * Postgres must be able to start at the seeds' position.
+ * Ends the phase `Resuming`, but only if a future compute could start too. A compute that is already running does not show that. There are
+ * two conditions. If a shard was ahead of the seeds, it must have read on in the WAL of the running compute. And if no compute has written
+ * WAL to the seeds, Postgres must be able to start at the seeds' position.
  */
 function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefined): RescueStep {
   const { pageserver } = input;
@@ -144,8 +149,8 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, verdict);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // The rescue writes no WAL record while a compute is connected. That record would make the compute panic, and so lose its
-  // cache, which may have the newest rows.
+  // Do not write the WAL record that a new compute needs while the old compute is connected. The record would make the old compute panic
+  // and lose its cache, which may have the only copy of the newest rows.
   const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
@@ -153,9 +158,9 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
 }
 
 /**
- * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the old compute has brought their
- * history back. If an `Unproven` compute has written past a branch point, that branch is not listed as lost either, but
- * is marked as in doubt (lost-branches.ts).
+ * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the compute from before the loss has sent the WAL up to
+ * their branch points again. If a compute has sent such WAL but is not proven to be that compute (`Unproven`), the branches are marked as
+ * in doubt instead of lost (lost-branches.ts).
  */
 export function finish(
   input: RescueInput,
@@ -177,9 +182,9 @@ function stateOf(verdict: Verdict | undefined): ComputeState | undefined {
 }
 
 /**
- * Returns undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver.
- * Otherwise the step is to wait for a member that does not respond, or to abandon the rescue. Lost seeds may have had
- * commits, so their loss needs a new decision.
+ * Checks that the seeds can elect a compute: a majority of the members has a seed, and one of those replicas reaches the pageserver's
+ * position. Returns undefined if so. Otherwise returns the step that waits for an unreachable member, or that abandons the rescue. Seeds
+ * that were lost are not created again without a new decision, because a compute may have committed on them.
  */
 export function requireQuorum(input: RescueInput, rescue: PageserverRescue): RescueStep | undefined {
   const { members, ingested } = input;
@@ -197,14 +202,14 @@ export function requireQuorum(input: RescueInput, rescue: PageserverRescue): Res
   return silent === undefined ? abandon(input, rescue) : { kind: 'Wait', on: 'Member', id: silent.id };
 }
 
-/** The members with a seed, or with a replica that continues one. */
+/** The members that have a seed of this rescue, including seeds that a compute has since written to. */
 export function seededOf({ observation, members }: RescueInput, { lsn }: PageserverRescue) {
   return answersOf(observation).filter(({ id, status }) => members.all.includes(id) && status.timelineStartLsn >= lsn);
 }
 
 /**
- * What the replicas show of the compute that wrote last; undefined if nothing is new. The rescue stores this before it
- * replaces the replicas.
+ * Reads from the replicas which compute wrote last, and in which term. Returns undefined if the rescue already knows all of that. The
+ * rescue has to store the result before it replaces those replicas.
  */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
@@ -219,21 +224,21 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...realTermsOf(input.baseline),
   ];
-  // The seeds never name the term of a foreign compute. That compute can win this term on the old replicas, and would
-  // then take the seeds for its own log, and send them its history.
+  // Never enter the term of a compute that started on outdated replicas in the seeds' term history. That compute can win an election in
+  // that term on the old replicas. It would then assume that the seeds have its own log, and send them WAL of the wrong history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // Use the term in which the compute asks for votes only if no replica has shown the compute's term history. A
-  // walproposer that has restarted asks for votes in a term that it never wins.
+  // Prefer the compute's term from a replica's term history. Use the term in which the compute asks for votes only as a fallback, because a
+  // walproposer that has restarted asks for votes in a new term, in which it has never been elected.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
 /**
- * The term of a compute that was elected before the seeds were created. Such a compute has got the seeds' votes, but
- * cannot write to them.
+ * The term of a running compute that was elected before the seeds were created; undefined if none has connected. Such a compute is
+ * recognized by seeds that have given it their votes, but have received no WAL or new term history from it.
  */
 export function findCompute({ observation }: RescueInput, { lsn }: PageserverRescue): Term | undefined {
   const statuses = answersOf(observation).map(({ status }) => status);
@@ -246,8 +251,8 @@ export function findCompute({ observation }: RescueInput, { lsn }: PageserverRes
 }
 
 /**
- * Whether a new compute may be in the middle of its election, during which it looks like the old compute. Once a
- * majority has seeds, a new compute is elected within seconds, and the old one is not.
+ * Whether a newly started compute may be in the middle of its election. During the election it cannot be told from the compute from before
+ * the loss. Waiting tells them apart: once a majority has seeds, only a newly started compute is elected within seconds.
  */
 function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;
@@ -257,8 +262,9 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * The step that stores the old compute's term as the seed's last writer; undefined if the seed has that term already. If a
- * majority has replicas, it first waits for a possible election, whose result must not be overwritten.
+ * The step that enters the old compute's term as the last term in the seed's term history; undefined if the seed has that term already. If
+ * a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so that it does not
+ * overwrite the term history from that election.
  */
 export function nameWriter(
   input: RescueInput,

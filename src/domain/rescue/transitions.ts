@@ -71,7 +71,7 @@ export function save(rescue: Rescue): Extract<RescueStep, { kind: 'SaveState' }>
   return { kind: 'SaveState', rescue };
 }
 
-/** Moves a rescue that goes on from the pageserver to the next phase. The fields of its last phase are dropped. */
+/** Moves a rescue that creates seeds to the next phase. Fields that belong only to the previous phase are dropped. */
 export function enter(
   { wallTimeMs }: Clock,
   rescue: PageserverRescue,
@@ -91,19 +91,24 @@ export function enterWithSurvivor(
   return save({ ...rescue, ...next, sinceMs: wallTimeMs });
 }
 
-/** Goes back to an upload: to `Finalizing` if the rescue is done with remote storage, otherwise to `Uploading`. */
+/**
+ * Goes back to a phase in which the pageserver uploads: to `Uploading` if the rescue still has to look for WAL in remote storage, otherwise
+ * to `Finalizing`.
+ */
 export function returnToUpload(clock: Clock, rescue: PageserverRescue): RescueStep {
   return enter(clock, rescue, { phase: hasReplayed(rescue) ? 'Finalizing' : 'Uploading' });
 }
 
-/** Gives up the WAL in remote storage. The phase keeps its start time, because the same upload goes on. */
+/**
+ * Goes on without the WAL in remote storage. The next phase keeps this phase's start time, because it continues the pageserver's upload.
+ */
 export function skipRemoteWal(rescue: PageserverRescueIn<'Uploading'>): RescueStep {
   return enter({ wallTimeMs: rescue.sinceMs }, rescue, { phase: 'Finalizing', remoteLsn: INVALID_LSN });
 }
 
 /**
- * Switches from creating seeds to copying the source as the survivor. No other switch between the two ways exists. The
- * phase keeps its start time, because the same upload goes on.
+ * Switches from creating seeds to copying the source replica, which becomes the survivor. A rescue never switches in the other direction.
+ * The phase keeps its start time, because the pageserver's upload simply continues.
  */
 export function copyInstead(
   rescue: PageserverRescueIn<'Uploading' | 'Finalizing'>,

@@ -23,7 +23,7 @@ const FLAG = '--remote-storage';
 const MENTION = /--remote-storage(?![\w-])/g;
 /** Matches the flag's value in a script: a TOML table, or a variable that holds one. */
 const IN_SCRIPT = /^--remote-storage(?:=|[\s\\]+)(["']?)(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
-/** Matches credentials that a script sets itself, which no other container can get. */
+/** Matches a start script that sets AWS credentials itself. They are then not in the pod's spec, so `restore` cannot be given them. */
 const OWN_CREDENTIALS = /\bAWS_\w*(ACCESS_KEY|PROFILE|ENDPOINT|ROLE|_FILE)\w*=/;
 const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
@@ -41,7 +41,7 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
     const mounts = mountsOf(safekeeper, [directory]);
     return mounts.length === 0 ? undefined : { env: [own], mounts };
   }
-  // A bucket without region and endpoint is one of Google Cloud Storage, which is not supported here.
+  // A bucket with neither a region nor an endpoint is in Google Cloud Storage, which `restore` does not support.
   if (!/\bbucket_name\s*=/.test(table) || !/\b(bucket_region|endpoint)\s*=/.test(table)) return undefined;
   const variables = variablesFor(safekeeper, table);
   const isUnset = ([, name]: RegExpExecArray) =>
@@ -80,9 +80,9 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the pod's spec does not show the value of `--remote-storage`, a person has configured `restore`, and that
-  // setting is trusted. The exception is a start script with several values: release 0.2.0 gave `restore` the first of
-  // them, which may be wrong.
+  // If the pod's spec does not show the value of `--remote-storage`, a person must have configured `restore`, so trust that setting. Do not
+  // trust it if the safekeeper's start script has several values for the flag. Release 0.2.0 of the operator gave `restore` the first of
+  // those values, which may be the wrong one.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
@@ -108,7 +108,7 @@ function tableOf(container: Container): string | undefined {
   return tables.length === 1 ? tables[0] : undefined;
 }
 
-/** The different values of `--remote-storage`. An undefined entry stands for values that the spec does not show. */
+/** The distinct values that the container gives to `--remote-storage`. An undefined entry stands for values that the spec does not show. */
 function tablesOf(container: Container): Array<string | undefined> {
   const words = [...(container.command ?? []), ...(container.args ?? [])];
   const written = words.flatMap((word, at) => {
@@ -145,8 +145,8 @@ function tableInScript(container: Container, fromFlag: string): string | undefin
 }
 
 /**
- * The AWS variables, and all variables that they or the value of `--remote-storage` refer to. A variable can only refer
- * to earlier ones.
+ * The container's `AWS_` variables, and all variables that they or the value of `--remote-storage` refer to with `$(NAME)`. The list is
+ * walked backwards, because a variable can refer only to variables that are defined before it.
  */
 function variablesFor({ env = [] }: Container, table: string): Variable[] {
   const referredBy = (text: string) => [...text.matchAll(REFERENCE)].map(([, name]) => name);
@@ -173,8 +173,8 @@ function withPrefix(text: string): string {
 }
 
 /**
- * Makes a reference optional. A missing Secret is the safekeeper's problem, and must not look like a problem of
- * `restore`.
+ * Marks a reference to a Secret or ConfigMap as optional. If that object is missing, the safekeeper's container should be the one that
+ * fails to start, so that the fault is not blamed on `restore`.
  */
 function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<keyof Source>): Source {
   const given = keys.filter((key) => source[key] !== undefined);
@@ -182,8 +182,8 @@ function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<
 }
 
 /**
- * Read-only copies of the mounts that contain these paths. Mounts with `subPathExpr` are left out, because they would
- * need their variables under the original names.
+ * Read-only copies of the mounts that contain these paths. Mounts with `subPathExpr` are left out, because they refer to the safekeeper's
+ * variables, which the `restore` container does not have under the same names.
  */
 function mountsOf(container: Container, paths: readonly string[]): VolumeMount[] {
   return [...new Set(paths.flatMap((path) => mountOf(container, path) ?? []))]
@@ -195,9 +195,10 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether the pod that replaces `pod` may look for WAL in remote storage, if `next` is what its template describes. An earlier revision of
- * `restore` would give the pageserver that WAL without proof, and before the operator could intervene. So the revision has to be proven
- * before the restart. It has to be proven for `pod` too, because a StatefulSet may create a pod again from its old template.
+ * Whether `restore` may look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template describes. An
+ * old revision of `restore` does not check that this WAL continues the pageserver's WAL, and the pageserver would read it before the
+ * operator could intervene. So `next` must be known to have a recent `restore` before the restart. So must `pod`, because a StatefulSet may
+ * create a pod again from its old template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

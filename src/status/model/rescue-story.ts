@@ -7,17 +7,20 @@ import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
 import { MENTIONS } from '../../domain/advice.ts';
 
-// The plan of a rescue in words, for the command, the status and the page.
+// Describes the plan of a rescue in words, for `kubectl safekeepers`, the timeline's status and the web page.
 
 export interface StoryPart {
   readonly label: 'Left' | 'Goes on' | 'Lost' | 'Unknown' | 'Changes' | 'Cancel';
   readonly texts: readonly string[];
 }
 
-/** A time of another day gets its date. */
+/** A time that is at least this far from now is printed with its date. */
 const SAME_DAY_MS = 12 * 60 * 60_000;
 
-/** What all timelines with the same kind of plan share. {@link describePosition} has the rest. */
+/**
+ * The parts of a plan's description that are the same for all timelines with that kind of plan. {@link describePosition} describes the LSNs
+ * and times of one timeline.
+ */
 export function storyOf(entry: RescueEntry, nowMs: number): StoryPart[] {
   const parts = [
     ['Left', [whatIsLeft(entry)]],
@@ -32,11 +35,14 @@ export function storyOf(entry: RescueEntry, nowMs: number): StoryPart[] {
     .filter(({ texts }) => texts.length > 0);
 }
 
-/** `at 0/16E0028, last commit 02:14:07 UTC; without 7.7 KiB of committed WAL, written between 02:14:07 UTC and 02:21:40 UTC` */
+/**
+ * Describes where the timeline goes on, and what it loses. For example: `at 0/16E0028, last commit 02:14:07 UTC; without 7.7 KiB of
+ * committed WAL, written between 02:14:07 UTC and 02:21:40 UTC`
+ */
 export function describePosition(entry: RescueEntry, nowMs: number): string {
   const { lsn, walLostBytes, times, lostBranches = [], phase, pageserverLsn, compute } = entry;
   const isPlan = phase === 'Planned';
-  // The time is that of the pageserver's position at the plan.
+  // `lastKept` was read from the pageserver when the plan was made. If the rescue keeps later WAL, that time is only a lower bound.
   const isExact = lsn === pageserverLsn && compute !== 'Resumed';
   const kept =
     times?.lastKept === undefined
@@ -60,7 +66,10 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
   return `at ${lsn}${kept}${lost}${unused}${branches}`;
 }
 
-/** A plan of an earlier release has only the time of the last read. That is not the lost commits' if another history has replaced them. */
+/**
+ * Says when the lost commits were written. A plan that an earlier release stored has only the time at which the operator last read the
+ * replicas. That time is left out if other WAL has replaced the lost commits, because the operator may then have last read the new WAL.
+ */
 function whenLost({ times = {}, walReplacedBytes }: RescueEntry, nowMs: number): string {
   const [after, until, seen] = [times.lostAfter, times.lostUntil, times.lastSeen].map((each) =>
     each === undefined ? undefined : clockOf(each, nowMs),
@@ -120,7 +129,7 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
     walLostBytes > 0 && `committed WAL as listed${unless}`,
     remoteEndLsn !== undefined &&
       `the commits from ${entry.lsn} to ${formatLsn(remoteEndLsn)} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
-    lostBranches !== undefined && 'the listed branches, which begin in that WAL',
+    lostBranches !== undefined && 'the listed branches, which begin in lost WAL',
     foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
     hasForgotten(entry) &&
       `perhaps up to 10 minutes of commits, which the pageserver had only in memory: it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
@@ -129,8 +138,8 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
 }
 
 /**
- * The end of the known commits that the plan keeps only through remote WAL, if there are any. The rescue may find no proof for that WAL,
- * and then leaves it out.
+ * The LSN of the last known commit that the plan can keep only by reading WAL from remote storage; undefined if there is none. Such commits
+ * are at risk: the rescue leaves that WAL out unless it is proven to continue the pageserver's WAL.
  */
 function endOfRemoteCommits({ phase, lsn, committedLsn, remoteLsn = '0/0' }: RescueEntry): Lsn | undefined {
   const endLsn = minLsn(parseLsn(committedLsn) ?? INVALID_LSN, parseLsn(remoteLsn) ?? INVALID_LSN);
@@ -154,7 +163,7 @@ function whatIsUnknown(entry: RescueEntry) {
       `what partial segments in remote storage have: ${MENTIONS.inspectRemoteStorage} shows that`,
     walLostBytes > 0 &&
       (entry.restarts ?? []).length > 0 &&
-      'how much of the lost WAL is in sealed replicas in quarantine/: the rescue uses it when their pods restart',
+      'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
       'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',
@@ -182,7 +191,10 @@ function untilWhen(entry: RescueEntry): string | false {
   );
 }
 
-/** Whether the pageserver has started since its last commit, and may have had later ones. A survivor's position does not rule that out. */
+/**
+ * Whether the pageserver may have forgotten commits: it has restarted since the last commit that it knows, and so lost what it had only in
+ * memory. A survivor does not rule out such commits, because it may have lagged.
+ */
 function hasForgotten({ times, wasAtRest, walLostBytes }: RescueEntry): boolean {
   const { pageserverStarted = '', lastKept = '' } = times ?? {};
   return pageserverStarted > lastKept && (walLostBytes > 0 || wasAtRest !== true);

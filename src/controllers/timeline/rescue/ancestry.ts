@@ -6,8 +6,8 @@ import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdi
 import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
-// The most ancestors that are followed from a branch. When a rescue gives up WAL, each branch finds out whether it is affected by reading
-// the verdicts and `BranchFacts` of its ancestors.
+// The most ancestors that are checked for one branch. To find out whether a rescue has given up WAL that it needs, a branch checks what the
+// operator has stored about each of its ancestors.
 
 export const DEPTH_MAX = 1_000;
 
@@ -48,8 +48,9 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the timeline's status must wait for the pageserver's list of branches. That is necessary if the tenant has given up WAL, because
- * the timeline may branch off that WAL. If the timeline `isNew`, the pageserver's last list may be too old to include it.
+ * Whether the operator must wait for the pageserver's list of branches before it calls this timeline safe. That is necessary if another
+ * timeline of the tenant has given up WAL, because this timeline may branch off that WAL. If this timeline `isNew`, the last list may be
+ * too old to include it.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -62,8 +63,8 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns the fields of this timeline's verdict from which its branches learn that they are lost. If those fields have changed, it also
- * requests a reconcile of each branch.
+ * Returns what the operator keeps from this timeline's reconcile for its branches to read: which branches are lost, and whether this
+ * timeline is itself a lost branch. If that has changed, it also requests a reconcile of each branch.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,
@@ -102,8 +103,8 @@ export function withDescendants(
 }
 
 /**
- * Changes the `BranchFacts` of one of the tenant's timelines, and has every other branch that the change affects judged
- * again.
+ * Stores new `BranchFacts`, the lists of lost branches and branches in doubt, for the timeline `owner`. Requests a reconcile of each other
+ * branch whose entry in those lists has changed.
  */
 export function learnBranchFacts(
   { cluster, timeline, clock }: ReconcileContext,

@@ -71,7 +71,7 @@ function causeOfRefusal(
   }
 }
 
-/** What keeps the rescue from going on with the storage controller's `members`. Undefined if the next reconcile does that. */
+/** Why the rescue cannot switch to the `members` that the storage controller names. Undefined if the next reconcile will switch to them. */
 function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): RescueCause | undefined {
   const { cluster, spec, observation } = observed;
   if (spec?.members !== undefined && setKey([spec.members]) !== setKey([members]))
@@ -115,7 +115,7 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
   return mayList && ids.includes(id) ? ids : [id];
 }
 
-/** A compute that would create the replica again after a person has moved it away. */
+/** Finds a connected compute that has to be stopped first, because it would create the replica again after a person has moved it away. */
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;

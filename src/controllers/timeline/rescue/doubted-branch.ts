@@ -9,23 +9,23 @@ import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
-// Branches that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say when a
-// branch was created, so only a person knows which history such a branch has.
+// Handles branches *in doubt*: those that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say
+// when a branch was created, so only a person knows whether it was created from the old WAL or from the WAL that replaced it.
 
 /** How long a restarted pageserver may need to find a timeline's safekeepers and to read WAL again. */
 const CATCH_UP_MS = 60_000;
 
 /**
- * The outcome if the timeline or one of its ancestors is a branch in doubt; otherwise undefined. If a person has
- * decided on that branch, this also carries the decision out.
+ * The reconcile's result if this timeline or one of its ancestors is a branch that may begin in lost WAL; otherwise undefined. If a person
+ * has decided to keep or retire that branch, this also carries the decision out.
  */
 export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   const doubt = findDoubt(context);
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // Read the person's decision from the annotation, which is never marked as handled here. Applying it twice does no harm, because its id
-  // matches no later doubt. And an operator that starts from an older ledger has to apply it again.
+  // Read the person's decision from the annotation. It is deliberately not marked as handled, because an operator that starts from an older
+  // ledger has to apply it again. Applying it twice does no harm: if the branch comes into doubt again, that gets a new id.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -47,8 +47,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Marks a branch as in doubt if no safekeeper has listed its ancestor. The operator stores nothing for such an
- * ancestor, so the doubt is stored with the branch.
+ * Handles a branch whose ancestor no safekeeper has listed, and whose branch point the pageserver has not reached. If the pageserver stays
+ * behind that point, the branch is marked as needing a person's decision. That mark is stored with the branch, because the operator stores
+ * nothing for such an ancestor.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;

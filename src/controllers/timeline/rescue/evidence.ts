@@ -39,10 +39,7 @@ export const NO_ANSWER: MembershipAnswer = { membership: undefined };
 
 interface Tombstones {
   readonly atMs: number;
-  /**
-   * The start time of the safekeeper's process that gave the answer. The answer holds only for that process, because a restart may be an
-   * upgrade.
-   */
+  /** When the safekeeper's process started. `isLasting` is valid only for that process, because a restart may have upgraded Neon. */
   readonly process: ProcessStart | undefined;
   readonly isLasting: Promise<boolean>;
 }
@@ -68,14 +65,15 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined) return false;
-    // If the safekeeper was too old at the last check, or was never checked, look whether it has restarted, because it may have been
-    // upgraded. For all other safekeepers that request is saved.
+    // If the safekeeper's Neon was too old at the last check, or was never checked, ask when its process started, because a restart may
+    // have upgraded it. A safekeeper that is known to be new enough does not need that request.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
     const isRecent = known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS;
     if (isRecent && (!wasLasting || known.process === process)) return await known.isLasting;
-    // Do not ask while `restore` responds in place of the safekeeper, because it refuses every pull.
+    // Send no test pull while `restore` still responds in place of the safekeeper. `restore` refuses every pull, whatever Neon's version
+    // is.
     if (cluster.isWaiting(id)) return false;
     const request = { timeline: nowhere, hosts: [handle.peerUrl], membership: borrowedBy((id + 1n) as SafekeeperId) };
     const isLasting = handle.client.pullTimeline(request, limits.probeTimeoutMs, signal).then(
@@ -139,8 +137,8 @@ export async function findRemoteWal(
     const remoteLsn = lsn((last + 1n) * size);
     const isNext = !isShadowed && end === pageserver.lowestLsn;
     const found = isNext ? await withoutUnproven(observed, reader, end, remoteLsn, signal) : { remoteLsn };
-    // Discard the result if the replica has grown. A compute may have filled it meanwhile, and the safekeeper has then
-    // read its own files.
+    // Discard the result if the replica has grown during the search. The safekeeper may then have read WAL that a compute has just sent it,
+    // instead of segments in remote storage.
     const now = await client.timelineStatus(timeline, signal);
     return now.kind === 'Status' && now.status.flushLsn === reader.status.flushLsn ? found : undefined;
   } catch {
@@ -150,8 +148,8 @@ export async function findRemoteWal(
 }
 
 /**
- * The end of the uploaded segments after `end`, as the safekeepers report it. They tell each other how far they have
- * uploaded.
+ * Where the uploaded segments end according to the safekeepers' `backup_lsn`, if that is after `end`. Safekeepers share that LSN with each
+ * other, so it also covers the uploads of a safekeeper whose disk is lost.
  */
 function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigint): Lsn | undefined {
   const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
@@ -159,9 +157,9 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Leaves the WAL in remote storage out of the plan if it is not proven to continue the pageserver's, because the rescue would not use it.
- * The proof compares the last commit before the pageserver's position, so it needs a replica that begins before that position. Without such
- * a replica, or if the comparison cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
+ * Leaves the WAL in remote storage out of the plan if it is not proven to continue the pageserver's WAL, because the rescue would not use
+ * it. The proof compares the last commit before the pageserver's position in both, which needs a replica that begins before that position.
+ * Without such a replica, or if the comparison cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -183,8 +181,8 @@ async function withoutUnproven(
 }
 
 /**
- * If the timeline was started again at an LSN after `end`, the number of the segment with that LSN; otherwise infinite. That segment has
- * zeros before the new start, and a pageserver cannot read past them.
+ * The number of the first segment after `end` that a pageserver cannot read through; infinite if there is none. Such a segment exists if a
+ * rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that LSN.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
@@ -234,7 +232,7 @@ export async function findMembership(
   if (last?.askedFor === askedFor && atMs - last.atMs < PLACEMENT_KNOWN_MS) return last.answer;
   const answer = await askForMembership(observed, members, known, signal);
   tracking.keepPlacement(answer === undefined ? undefined : { askedFor, atMs, answer });
-  // The next reconcile may be able to plan with the controller's members (see `resolveMembers`).
+  // The storage controller has migrated the timeline. Reconcile again at once, to plan with the new members (see `resolveMembers`).
   if (answer?.movedTo !== undefined) cluster.enqueue(record, 'user');
   return answer ?? NO_ANSWER;
 }
@@ -272,8 +270,8 @@ async function askForMembership(
 }
 
 /**
- * Whether the storage controller's configuration is later than that of `members`. False if the controller lacks a configuration that a
- * replica has had, as it does after its database was restored from a backup.
+ * Whether the storage controller's membership configuration is newer than the one in `members`. False if a replica has had a higher
+ * generation than the controller's, which happens after the controller's database was restored from a backup.
  */
 function isLater({ generation }: Placement, members: Members, known: Membership['generation']): boolean {
   return generation >= known && generation > members.membership.generation;

@@ -20,7 +20,7 @@ import { findSnapshots } from './snapshots.ts';
 
 // Gathers the input for the rescue rules in domain/rescue.
 
-/** A rescue takes no step on a reading of the pageserver that is older than this. */
+/** A rescue takes no step if the pageserver's position was last read longer ago than this. */
 export const READING_AGE_MAX_MS = 5_000;
 export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
 
@@ -28,8 +28,8 @@ export function readPageserver({ cluster, timeline, record, rescue }: Observed):
   if (cluster.pageservers === undefined) return NOT_ASKED;
   const { positions } = cluster.pageservers;
   const isRecent = (positions.read(timeline)?.ageMs ?? Infinity) <= READING_AGE_MAX_MS;
-  // If the last reading of the pageserver is too old, request a reconcile for when the new one arrives. A rescue that is under way does not
-  // need that, because it is reconciled at short intervals anyway.
+  // If the pageserver's position was read too long ago, request a reconcile for the moment when the pageserver responds again. A rescue
+  // that is under way does not need that, because it is reconciled at short intervals anyway.
   return positions.read(timeline, isRecent || isUnderWay(rescue) ? undefined : () => cluster.enqueue(record, 'user'));
 }
 
@@ -108,8 +108,8 @@ export function lastCommitOf(
 }
 
 /**
- * The baseline that the rescue works with. If two histories conflict, a new plan proposes one of them. A rescue that is already under way
- * does not choose, because it was decided before the second history was known.
+ * The baseline that the rescue works with. If the replicas have two conflicting histories, a new plan chooses one of them. A rescue that is
+ * already under way does not choose, because the person agreed to it before the second history was known.
  */
 function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
@@ -137,8 +137,8 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 }
 
 /**
- * Whether the timeline was idle before its loss. That is judged once, when the loss is noticed, and stays true unless
- * later WAL turns up.
+ * Whether the timeline was idle just before its replicas were lost. That is determined when the loss is noticed. Once true, it stays true
+ * unless later WAL is found.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,

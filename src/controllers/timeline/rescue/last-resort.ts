@@ -17,8 +17,8 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // Do not offer the branch if the rescue is refused for good, because that refusal has its own advice. Nor is a branch needed if the
-  // timeline has its quorum back.
+  // Give no advice here if the rescue is refused permanently, because that refusal comes with its own advice. Give none either if the
+  // timeline has its quorum back, because it then needs no new branch.
   const hasOtherWay =
     mayRetire(rescuing?.entry?.refusal) || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
   if (hasOtherWay || !isStalled(verdict)) return undefined;

@@ -55,15 +55,17 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 
 /**
  * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories, so it does not
- * show which ones are lost. The status counts too, because it keeps that plan until a write succeeds.
+ * show which branches are lost. The baseline in the status is checked as well as the baseline in memory, because the status keeps the old
+ * plan until the operator has succeeded in updating it.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
 }
 
 /**
- * Once a conflict has ended, takes the branches that are not known to be lost out of the stored plan. The plan may stay in the status, or
- * pass its branches on to the next plan, and nothing would then show that they were listed during the conflict.
+ * Corrects the stored plan once a conflict between two histories has ended. A plan from during the conflict lists the branches of both
+ * histories as lost, so only those that are known to be lost stay listed. Otherwise this plan, or the next plan that inherits its list,
+ * would report intact branches as lost.
  */
 export function withoutBranchesOfConflict(observed: Observed, { planned }: Acted): Observed {
   const { status, record } = observed;
@@ -97,9 +99,9 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * If a branch begins after the pageserver's position, stores the highest such branch point as the baseline's `owedLsn`: the WAL must once
- * have reached it. Otherwise, while a member is down, the others could elect a compute that writes past that LSN, which would hide that the
- * original WAL is lost. During a rescue this is not needed, because the rescue's plan lists the branches.
+ * If a branch begins after the pageserver's position, the WAL must once have reached that branch point. This stores the highest such point
+ * in the baseline (`owedLsn`) while a member is down. The other members could meanwhile elect a compute that writes new WAL past that
+ * point, and the loss of the original WAL would then go unnoticed. During a rescue this is not needed, because the plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -114,8 +116,8 @@ export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: 
 }
 
 /**
- * Whether the replicas of a timeline that seems complete end before one of its branch points. If so, that branch point
- * goes into the baseline for the next reconcile.
+ * Whether all replicas seem intact, but end before one of the timeline's branch points, which shows that they have lost WAL. If so, this
+ * also stores that branch point in the baseline, so that the next reconcile sees the loss.
  */
 export function learnMissingBranchPoint(observed: Observed, { planned }: Acted): boolean {
   const { record } = observed;
@@ -136,11 +138,11 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without `spec.pageservers`, store no cut, because the branches cannot be listed. If pageservers were added to the spec much later,
-  // branches that were created from the new history since would wrongly be put in doubt.
+  // Without `spec.pageservers`, do not store where WAL was given up, because the operator cannot list the branches that begin there. If the
+  // field were set much later, branches that were created from the new WAL in the meantime would wrongly need a person's decision.
   if (observed.cluster.pageservers === undefined) return undefined;
-  // When a conflict ends, cut where the two histories diverge. The pageserver may have switched between them at each
-  // crash, so a branch after that LSN may belong to either.
+  // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
+  // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return (
@@ -152,8 +154,9 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN of an election that the operator has not seen, if it lies before a known branch point and the pageserver has restarted since the
- * last read. The elected compute may have started on old disks, and replaced the WAL that the branch begins in.
+ * The LSN from which WAL may have been replaced unnoticed. That is where a new term begins, if it begins before a known branch point and
+ * the pageserver has restarted since the last read. The compute of that term may have started on outdated disks, and replaced the WAL that
+ * the branch begins in.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -165,8 +168,8 @@ function possibleCut(
 }
 
 /**
- * The LSN at which the timeline was started again, if that happened before the operator stored its first baseline. The operator learns of
- * it only when an old disk returns whose replica begins earlier.
+ * The LSN at which a compute or a rescue created the timeline again, if that happened before the operator stored its first baseline. The
+ * operator learns of this only when an old disk returns with a replica that begins before that LSN.
  */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
@@ -176,8 +179,8 @@ function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: B
 }
 
 /**
- * The LSN after which a person's decision gives up the WAL. Undefined if a rescue's plan has already listed the branches that begin after
- * that LSN.
+ * The LSN after which WAL is given up by a person's decision: a rescue or `force-donor`. Undefined if no WAL is given up, or if the
+ * rescue's plan already lists the branches that begin after that LSN.
  */
 function cutByPerson(
   { rescue, record }: Observed,
@@ -185,8 +188,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // Return the LSN only in the first reconcile that plans the forced copy. Every reconcile makes the same plan until the pod restarts, and
-  // the cut must be stored only once.
+  // With `force-donor`, return the LSN only in the first reconcile that plans the copy. Every reconcile makes the same plan until the pod
+  // restarts, and the loss must be stored only once.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -213,8 +216,8 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // If the new history reuses an old term, and the pageserver has not moved since the rescue was planned, the pageserver has read none of
-    // the new history. The old WAL is then intact at least up to the pageserver's position.
+    // The new history may begin before the pageserver's position without the pageserver having read any of it. That is so if it reuses an
+    // old term number, and the pageserver has not moved since the rescue was planned. The old WAL is then kept up to that position.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -238,8 +241,8 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds the branches that were lost in the timeline's last rescue. If this timeline is itself a lost branch, that is stored in its own facts
- * too, because Neon can detach a branch from its ancestor.
+ * Adds the branches that were lost in the timeline's last rescue to its `BranchFacts`. If this timeline is itself a lost branch, it is
+ * listed in its own `BranchFacts` too. The ancestor's list would not be enough, because Neon can detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -254,8 +257,8 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * The branches for which it is unknown, at the end of a rescue, whether they are lost. A compute has written past their branch points. They
- * are intact if that is the compute from before the loss, but nothing proves that it is.
+ * The branches that may or may not be lost at the end of a rescue. A compute has written WAL past their branch points. The branches are
+ * intact if that compute has been running since before the loss, and so has sent the original WAL, but nothing proves that.
  */
 function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
@@ -266,9 +269,9 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
 }
 
 /**
- * Decides for each branch that begins after `cutLsn`, the LSN after which WAL was given up, which history it belongs to. A branch is lost
- * if it existed before the new history reached its branch point; that is true of all branches in `planned`. Any other branch that the
- * pageserver lists at its first reading after the cut is in doubt. Branches that appear later belong to the new history.
+ * Sorts the branches that begin after `cutLsn`, the LSN after which WAL was given up. A branch is lost if it existed before new WAL reached
+ * its branch point, which is true of all branches in `planned`. Any other branch in the pageserver's first list after the loss could come
+ * from the old or the new WAL, so a person has to decide. Branches that appear in later lists come from the new WAL.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

@@ -8,8 +8,8 @@ import { correlation, type Observed } from '../steps.ts';
 
 /**
  * Marks each replica's `peer_horizon_lsn` as invalid if it comes from a history that a rescue has given up. Such a value lies past the end
- * of the WAL. A `restore` that does not have the baseline would conclude that all replicas are hollow, and seal the replica in its own pod.
- * If a request fails, the next reconcile repeats it.
+ * of the WAL that was kept. Unmarked, it would make a `restore` that lacks the baseline conclude that all replicas are hollow, and seal the
+ * replica in its pod. If a request fails, the next reconcile repeats it.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -28,7 +28,7 @@ export async function voidOldHorizons(
       signal.throwIfAborted();
       log.warn(
         { ...correlation(observed), problem: describeError(error) },
-        "Cannot mark a replica's peer_horizon_lsn from before the rescue as void",
+        "Cannot mark a replica's peer_horizon_lsn as invalid. It points into WAL that the rescue has given up",
       );
     }
   }

@@ -48,9 +48,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // Set the replica's generation to 0 before excluding it. The exclusion must have at least the replica's generation, and its tombstone
-      // then refuses every generation up to that one. With a higher generation, the tombstone would refuse the replica that the rescue
-      // creates next.
+      // Set the replica's membership generation to 0, so that it can be excluded with generation 0. An exclusion needs at least the
+      // replica's generation, and its tombstone then refuses new replicas up to that generation. So an exclusion with a higher generation
+      // would block the seed that the rescue creates next.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -86,8 +86,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 }
 
 /**
- * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call only returns the current value for storing,
- * so that it can be put back later. If the rescue of another timeline has already shortened the setting, that rescue puts it back.
+ * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call changes nothing: it returns the rescue with
+ * the current value, which has to be stored first, so that it can be put back later. If the rescue of another timeline has already
+ * shortened the setting, that rescue puts it back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;

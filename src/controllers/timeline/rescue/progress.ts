@@ -54,17 +54,17 @@ interface Offer {
 
 const POLL_MS = 1_000;
 /**
- * The interval at which a waiting rescue is reconciled grows by this for each tracked timeline. So at most 50 rescues
- * are reconciled a second.
+ * A waiting rescue is reconciled at an interval of this many ms times the number of tracked timelines. So even if all timelines are being
+ * rescued, at most 50 waiting rescues are reconciled a second.
  */
 const POLL_MS_EACH = 20;
 /**
- * Like `POLL_MS_EACH`, for rescues that wait for a restart. It is longer, because the scans notice a restart anyway.
+ * Used instead of `POLL_MS_EACH` for rescues that wait for a pod's restart. It can be longer, because the scans notice a restart anyway.
  */
 const RESTART_POLL_MS_EACH = 100;
 /**
- * If a phase of a rescue lasts longer than this, the status asks a person to look at it. Other rescues then stop waiting for this one
- * before they restart pods.
+ * If a phase of a rescue lasts longer than this, the status asks a person to look at it. The rescues of other timelines then stop delaying
+ * their pod restarts, which they do in order to share one restart with this rescue.
  */
 const PHASE_MS_MAX = 3 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
@@ -80,8 +80,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // Where the rescue is the only way that the status offers, the message describes the loss instead of quoting the ordinary plan.
-  // `force-donor` is not offered beside a rescue, even if it could copy the survivor.
+  // If the status offers nothing but the rescue, its message describes the loss, instead of saying why an ordinary recovery is blocked.
+  // That includes the case in which `force-donor` would work too, because the status never offers `force-donor` beside a rescue.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -96,8 +96,7 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
 }
 
 /**
- * The result of a reconcile in which the rescue has taken a step. `decided` is the status entry of the plan that was
- * decided.
+ * The result of a reconcile in which the rescue has taken a step. `decided` is the plan that was agreed to, in the form of `status.rescue`.
  */
 export function inProgress(
   observed: Observed,
@@ -149,7 +148,7 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
   return baselineAfter(input, rescue) ?? (isChosen ? input.baseline : undefined);
 }
 
-/** Keeps the result of the last rescue in the status, and drops a plan that is no longer needed. */
+/** Keeps the result of the last rescue in `status.rescue`. A plan that was never begun is removed, because no rescue is needed any more. */
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
@@ -190,8 +189,8 @@ export function retired(
 }
 
 /**
- * The result for a timeline that is retired; undefined for any other. A branch whose branch point was lost is retired
- * even if its own replicas are intact. A timeline stays retired until it is deleted, or the reason is gone.
+ * The reconcile's result if the timeline is retired; otherwise undefined. A branch is retired if the WAL at its branch point was lost, even
+ * if its own replicas are intact. A timeline stays retired until it is deleted, or until the reason for retiring it no longer holds.
  */
 export function keepRetired(observed: Observed, ordinary: Planned, ancestry: Ancestry | undefined): Acted | undefined {
   const { cluster, timeline, status } = observed;
@@ -241,8 +240,8 @@ function isOverdue(input: RescueInput, rescue: Rescue): boolean {
 }
 
 /**
- * Whether this rescue will soon need a pod's restart, so that other rescues should delay theirs and share it. False for a branch that waits
- * for its ancestor, because the ancestor's rescue would then wait for the branch in turn.
+ * Whether this rescue will soon need a pod's restart. The rescues of other timelines then delay their restarts, so that one restart serves
+ * them all. False for a branch that waits for its ancestor's rescue, because the two rescues would otherwise wait for each other.
  */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');

@@ -17,7 +17,7 @@ import type { Observed } from '../steps.ts';
 
 type Asking = Pick<Observed, 'cluster' | 'timeline' | 'record'>;
 
-/** The pageserver's response if it has no commit up to an LSN. */
+/** The HTTP status with which the pageserver says that it has no commit up to the requested LSN. */
 const HAS_NO_COMMIT = 412;
 /**
  * The time limit for a whole comparison. A comparison takes up to 450 requests, and the safekeeper reads from remote storage for each of
@@ -26,8 +26,8 @@ const HAS_NO_COMMIT = 412;
 const TIMEOUT_MS = 120_000;
 
 /**
- * The pageserver's last commit before `position`. The WAL in remote storage is used from `position` on only if it has that same commit.
- * Throws a Failure if the pageserver gives no answer now, but may later.
+ * The time of the pageserver's last commit before `position`. A rescue uses WAL from remote storage only if that WAL has the same last
+ * commit before `position`. Throws a Failure if the pageserver does not report the time now, but may later.
  */
 export async function findPageserverCommit(
   { cluster, timeline }: Asking,
@@ -73,8 +73,8 @@ export async function compareRemoteWal(
   if (commit === 'Unknown') return 'Unknown';
   if (commit !== 'None') {
     const last = await compareLastCommit(asking, { ...range, readByte }, position, commit, signal);
-    // If a rescue or a compute has started the timeline again at this position, the WAL has no earlier commit to compare. Only the check
-    // for a record boundary below applies then.
+    // If a rescue or a compute has created the timeline again at this position, the WAL in remote storage has no earlier commit to compare.
+    // In that case only check, below, that the position does not lie in the middle of a WAL record.
     const beginsHere = last.lsn === position && isAtStart(position, asking.record.positions.baseline?.startLsn);
     if (!beginsHere) return last.continuity;
   }

@@ -114,8 +114,8 @@ export class Rescuer {
     signal: AbortSignal,
   ): Promise<Acted> {
     const { object } = observed;
-    // Plan twice. The first plan says for which LSNs the commit times have to be read, and those times can change the
-    // plan.
+    // Plan twice. The first plan only shows at which LSNs the pageserver has to be asked for the time of the last commit. The second plan
+    // uses those times, which can change whether a replica is copied.
     const draft = judgePlan(observed, gathered, isFresh).plan;
     const times = await findTimes(observed, gathered, draft, signal);
     const input = { ...gathered, lastCommit: lastCommitOf({ ...planEntry(draft), times }) ?? gathered.lastCommit };
@@ -184,8 +184,7 @@ function strayAnnotation({ object }: Observed, { baseline }: RescueInput): strin
 }
 
 /**
- * Clears the rescue's own problem during `Copying`. In that phase the ordinary recovery plan makes the copies, and
- * reports any obstacle.
+ * Clears `status.rescue.problem` in the phase `Copying`. In that phase ordinary recoveries make the copies, and report their own problems.
  */
 function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefined {
   return entry?.phase === 'Copying' ? { ...entry, problem: undefined, ...NO_COMMAND } : entry;
@@ -217,9 +216,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. The stored plan may list a branch as lost only because a pageserver had crashed, and had not
- * yet read up to the branch point again. So if the baseline shows a second history, a branch is carried over only if `BranchFacts` confirms
- * that it is lost.
+ * The stored plan, as input for the next plan. It may list a branch as lost only because a crashed pageserver had not yet read up to the
+ * branch point again. If the baseline shows a second history, the next plan would inherit that mistake. So in that case a branch stays
+ * listed only if it is also stored as lost in `BranchFacts`.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -276,8 +275,8 @@ async function attempt(
     const failure = describeError(error);
     if (step.kind === 'AppendRecord')
       return { step, rescue, obstacle: refused(observed, input, 'NoPreviousRecord', failure) };
-    // An unreachable safekeeper is not reported as a problem yet, because the rescue itself restarts safekeepers. If it
-    // stays away, the phase becomes overdue.
+    // Do not report an unreachable safekeeper as a problem yet, because the rescue itself restarts safekeepers. If it stays unreachable,
+    // the status reports that once the phase has lasted too long.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
     const isInTheWay =

@@ -30,9 +30,9 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 }
 
 /**
- * Whether the pod may have a replica of this timeline in quarantine without reporting it. That is possible if the pod has no `restore`, or
- * if its report was truncated. A report lists the seals that have a quarantined replica first, so a truncated report hides one only if its
- * last entry still has one.
+ * Whether the pod may have a replica of this timeline in quarantine that the operator does not know of. That is possible if the pod has no
+ * `restore`, or if the list of sealed timelines that `restore` reports was truncated. That list begins with the timelines that have a
+ * replica in quarantine. So if the last listed timeline has no replica in quarantine, neither has any timeline that was left out.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};
@@ -41,8 +41,8 @@ function mayHide(pod: Pod, timelineId: string): boolean {
 }
 
 /**
- * Counts the timelines in which this pod's replica in quarantine is ahead of the other pod's. A volume goes back in
- * time as a whole, so the count suggests which disk is the more recent one.
+ * Counts the timelines whose replica in quarantine reaches further in `pod` than in `other`. A snapshot takes all timelines of a volume
+ * back to the same moment, so the count suggests which pod has the more recent disk.
  */
 function countLeads(pod: Pod, other: Pod): number {
   return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))

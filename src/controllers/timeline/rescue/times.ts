@@ -7,7 +7,9 @@ import type { Observed } from '../steps.ts';
 
 // Finds the wall times that belong to the LSNs of a rescue plan, so that people see which commits are lost.
 
-/** The times for the plan. The stored times are reused while the plan's id and LSN stay the same. */
+/**
+ * The times that the plan shows, such as that of the last commit it keeps. They are read again only if the plan's id or LSN has changed.
+ */
 export async function findTimes(
   { cluster, timeline, status, record }: Observed,
   input: RescueInput,
@@ -48,8 +50,8 @@ export async function findTimes(
 }
 
 /**
- * Whether the plan gives up exactly this range of replaced WAL. If not, the plan gives up the newer history, or both, and it is not known
- * when the last lost commit was made.
+ * Whether this range of replaced WAL is all that the plan gives up. If it is not, the plan also or instead gives up the WAL that replaced
+ * the range, and the time of the last lost commit is not known.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;

@@ -17,7 +17,7 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
     : `Too few intact replicas are left (${summary(replicas)}).`;
   const ahead =
     plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
-      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. Accepting the replicas as they are could leave a database that does not start.`
+      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. Going on with the remaining replicas without a rescue could leave a database that does not start.`
       : '';
   return what + ahead;
 }
@@ -28,22 +28,22 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
   const why =
     refusal === undefined ? 'Its rescue could not be finished' : `The timeline cannot go on under its id (${refusal})`;
-  return `${why}. Its data stays on the pageserver, where branches of it can use that data.`;
+  return `${why}. Its data stays on the pageserver, and its branches can still use that data.`;
 }
 
 /**
- * Adds a note to the message that the rescue annotation was ignored. For a malformed value the note comes first, so that it is not lost if
- * a long message is cut.
+ * Adds a note to `message`, which says that the rescue annotation was ignored. If the annotation's value is malformed, the note goes in
+ * front, so that it survives if a long message is truncated.
  */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
   const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not start the planned rescue`;
   return parseDecision(value).order === 'Unclear'
-    ? `${annotation}: it must be status.rescue.decision, "ID cancel" or "ID retire". ${message}`
+    ? `${annotation}: its value must be the text in status.rescue.decision, "ID cancel" or "ID retire". ${message}`
     : `${message} ${annotation}.`;
 }
 
-/** What the rescue does now, as the end of "The rescue …". */
+/** What the rescue is doing now, worded to follow "The rescue ". */
 export function describeStep(step: RescueStep, rescue: Rescue, input: RescueInput): string {
   if (step.kind === 'Restart') return `waits for the restart of safekeeper ${step.id}`;
   return (step.kind === 'Wait' ? describeWait(step.on, step.id, rescue, input) : undefined) ?? describePhase(rescue);
@@ -58,7 +58,7 @@ function describeWait(
   const taken = 'waits until the pageserver, which finds safekeepers through the broker, has read';
   const waits: Partial<Record<RescueWait, string>> = {
     Member: `waits for safekeeper ${id}`,
-    Refill: `waits while a compute refills safekeeper ${id}`,
+    Refill: `waits while a compute sends missing WAL to safekeeper ${id}`,
     Pageserver: `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`,
     Probe: `waits until safekeeper ${id} can read remote storage`,
     Replay: `${taken} the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
