@@ -238,8 +238,8 @@ spec:
                   properties:
                     interval:
                       default: 10s
-                      description: How often the operator asks each safekeeper for its list of timelines. A timeline that is missing from a
-                        list shows a lost replica.
+                      description: How often the operator asks each safekeeper for its list of timelines. If a timeline is missing from that
+                        list, the safekeeper has lost its replica.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -257,9 +257,9 @@ spec:
                       type: boolean
                     timelines:
                       default: All
-                      description: "Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines in
-                        trouble, until 24 hours after they have healed. None: no timeline. Timelines are healed with or
-                        without an object."
+                      description: "Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only timelines that
+                        have a problem; the object stays for 24 hours after they have healed. None: no timeline.
+                        Timelines are healed with or without an object."
                       enum:
                         - All
                         - UnderReplicated
@@ -535,9 +535,9 @@ spec:
                     fencing:
                       default: Always
                       description: "When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause
-                        for a second or two. Always: as soon as the grace period is over. WhenIdle: in a moment without
-                        a compute, or after one more grace period. Never: lost replicas are restored only while no
-                        compute is connected."
+                        for a second or two. Always: as soon as the grace period is over. WhenIdle: the recovery waits
+                        for a moment when no compute is connected, for one more grace period at most. Never: lost
+                        replicas are restored only while no compute is connected."
                       enum:
                         - Always
                         - WhenIdle
@@ -546,7 +546,7 @@ spec:
                     gracePeriod:
                       default: 30s
                       description: How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back
-                        with its disk. The clocks of the nodes that run the operator must differ by less than this.
+                        with its disk. The clocks of the operator's nodes must differ by less than this period.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -661,9 +661,9 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
                       default: All
-                      description: "Which other members must respond before a replica is restored. All: every member that has not lost the
-                        timeline, but after unknownTimeout only as many as with Quorum. Quorum: so many members that one
-                        of them has every acknowledged commit, which is 2 of 3."
+                      description: "Which other members must respond before a replica is restored. Quorum: enough members to be sure that one
+                        of them has every acknowledged commit. With three members, that means both others. All: every
+                        member that has not lost the timeline; after unknownTimeout, the rule of Quorum applies."
                       enum:
                         - All
                         - Quorum
@@ -936,7 +936,7 @@ spec:
                         type: string
                       type:
                         description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
-                          Protected, and a condition for each further warning."
+                          Protected, and a separate condition for each warning."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -979,7 +979,7 @@ spec:
                       minimum: 0
                       type: integer
                     startedAt:
-                      description: When the operator first saw these copies.
+                      description: When the operator first saw that replicas are being restored.
                       format: date-time
                       maxLength: 64
                       type: string
@@ -1044,7 +1044,7 @@ spec:
                           description: True once no step of the replacement is left to do.
                           type: boolean
                         isSpread:
-                          description: True if a topology spread constraint keeps the new pod off avoidNodes, instead of a node affinity.
+                          description: True if the new pod is kept off avoidNodes by a topology spread constraint rather than by a node affinity.
                           type: boolean
                         podUid:
                           description: UID of the pod that is deleted.
@@ -1154,8 +1154,8 @@ spec:
                             minimum: 0
                             type: integer
                           since:
-                            description: "When the start began: when the safekeeper's pod was deleted for a repair, or when the pod's restore
-                              container first responded."
+                            description: "Since when the safekeeper has been starting: the time at which its pod was deleted for a repair, or at
+                              which the pod's restore container first responded."
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1200,8 +1200,7 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
                     detached:
-                      description: Safekeepers that hold maintenance back because a compute does not stream to them, or because they have not
-                        caught up.
+                      description: Safekeepers that get no WAL from a compute, or have not caught up. Maintenance waits for them.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1221,7 +1220,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     heldBy:
-                      description: Names of the first few SafekeeperTimelines that hold maintenance back.
+                      description: Names of the first few SafekeeperTimelines that forbid stopping a safekeeper.
                       items:
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -1230,13 +1229,14 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     holding:
-                      description: Number of timelines that hold maintenance back because they have no replica to spare.
+                      description: Number of timelines that cannot spare a replica, and so forbid stopping a safekeeper.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     message:
-                      description: Why no safekeeper may be stopped, if the cause lies in the pods and not in the timelines.
+                      description: Why no safekeeper may be stopped. Present only if the state of the pods, not of the timelines, is the
+                        cause.
                       maxLength: 2048
                       type: string
                     needed:
@@ -1514,8 +1514,10 @@ spec:
                             maxLength: 64
                             type: string
                           cause:
-                            description: "Why it happened: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, Start, or the reason
-                              of a bad replica. External means that somebody other than the operator removed the pod."
+                            description: "Why the pod was removed or refilled. Rollout: it was outdated. AddRestore, ProveRestore, RemoveRestore: to
+                              add, test or remove the restore container. NewDisk: to replace its volume. Crashing: its
+                              safekeeper kept crashing. Start: it was refilled as it started. External: the operator did
+                              not remove it. Any other value says what was wrong with a replica."
                             maxLength: 64
                             type: string
                           pod:
@@ -1552,7 +1554,7 @@ spec:
                       x-kubernetes-list-type: atomic
                     identities:
                       description: Which safekeeper belongs to which pod and disk. The operator learns this while the safekeepers run, because
-                        an empty disk does not show it.
+                        an empty disk no longer has the safekeeper's id.
                       items:
                         properties:
                           acceptedLosses:
@@ -1561,7 +1563,8 @@ spec:
                             items:
                               properties:
                                 proposal:
-                                  description: "What accepted the loss: the id of the proposal given to force-donor, or the decision of a rescue."
+                                  description: "Identifies the decision to accept the loss: the timeline's status.proposal.id for force-donor, or the
+                                    decision of a rescue."
                                   maxLength: 64
                                   type: string
                                 seed:
@@ -1768,8 +1771,8 @@ spec:
                       items:
                         properties:
                           backSince:
-                            description: When the node became ready again, if the safekeeper has still not started. The field state then keeps its
-                              earlier value.
+                            description: When the node became ready again, if the safekeeper has still not started. Meanwhile, the field state still
+                              shows the node's earlier state.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -1778,8 +1781,8 @@ spec:
                             maxLength: 2048
                             type: string
                           isPlaceUnchecked:
-                            description: True if the operator may not list nodes and volumes. Whether a node is free for a new volume then shows
-                              only when you run the command that the status advises.
+                            description: True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is
+                              free for a new volume. The command that the status advises checks that.
                             type: boolean
                           newDiskAt:
                             description: When the operator will begin to replace the safekeeper's volume, or when it began. Absent without
@@ -1877,7 +1880,7 @@ spec:
                       description: The last restart of a pod to replace bad replicas (a repair). Absent until there has been one.
                       properties:
                         cause:
-                          description: "Why the pod is restarted: Crashing, or the reason of the first timeline with a bad replica."
+                          description: "Why the pod is restarted: Crashing, or the reason in the status of the first timeline with a bad replica."
                           maxLength: 64
                           type: string
                         decidedAt:
@@ -1997,12 +2000,13 @@ spec:
                           description: True if the ledger (the operator's ConfigMaps) lists every timeline of the cluster.
                           type: boolean
                         exist:
-                          description: Whether the cluster has any timelines. If it has, and all disks are empty, a safekeeper starts only if
-                            restore can seal the timelines, so that no compute creates them again empty.
+                          description: Whether the cluster has any timelines. If true and all disks are empty, a safekeeper starts only after
+                            restore has sealed those timelines. The seals keep computes from creating the timelines
+                            again, empty.
                           type: boolean
                         groups:
-                          description: The timelines, grouped by their members and state. Of more than 500 timelines, only some of those that lack
-                            a replica or were deleted are listed.
+                          description: The timelines, grouped by their members and state. If there are more than 500, the list has only timelines
+                            that lack a replica or were deleted, and perhaps not all of those.
                           items:
                             properties:
                               hasGeneration:
@@ -2092,7 +2096,7 @@ spec:
                           maxLength: 2048
                           type: string
                         reason:
-                          description: The reason of the finding that explains why the container is left out.
+                          description: Why new pods get no restore container, as the reason of an entry in findings.
                           maxLength: 64
                           type: string
                         safekeepers:
@@ -2119,8 +2123,8 @@ spec:
                     a restart.
                   properties:
                     groups:
-                      description: Groups of timelines that have the same members and the same state. Among timelines without a membership
-                        configuration, every set of members has a group.
+                      description: Groups of timelines that have the same members and the same state. For timelines without a membership
+                        configuration, each set of members in use has a group, even if that group lists no timeline.
                       items:
                         properties:
                           computeHasList:
@@ -2150,7 +2154,8 @@ spec:
                             description: Whether the safekeepers that take the place of the replaced members have received these timelines.
                             type: boolean
                           holders:
-                            description: Safekeepers that have had these timelines at any time since every member last had them.
+                            description: Safekeepers that have had a replica of these timelines at any time since the timelines last had all their
+                              replicas.
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -2213,7 +2218,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           membersWhenWhole:
-                            description: The list of members as it was the last time that every member had these timelines.
+                            description: The members that these timelines had when they last had all their replicas.
                             items:
                               format: int64
                               maximum: 9007199254740991

@@ -89,9 +89,10 @@ spec:
                     - name
                   type: object
                 members:
-                  description: Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this
-                    list must agree with it. When absent, the operator uses that configuration. Without one, it uses the
-                    members that it last saw with the timeline, or else all safekeepers of a cluster of at most three.
+                  description: "Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this
+                    list must agree with it. When absent, the operator uses the first of these that exists: the
+                    membership configuration, the members that it last saw with the timeline, or all safekeepers if the
+                    cluster has at most three."
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -112,9 +113,10 @@ spec:
                   properties:
                     fencing:
                       description: "When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause
-                        for a second or two. Always: as soon as the grace period is over. WhenIdle: in a moment without
-                        a compute, or after one more grace period. Never: lost replicas are restored only while no
-                        compute is connected. When absent, the cluster's value applies."
+                        for a second or two. Always: as soon as the grace period is over. WhenIdle: the recovery waits
+                        for a moment when no compute is connected, for one more grace period at most. Never: lost
+                        replicas are restored only while no compute is connected. When absent, the cluster's value
+                        applies."
                       enum:
                         - Always
                         - WhenIdle
@@ -122,7 +124,7 @@ spec:
                       type: string
                     gracePeriod:
                       description: How long a replica must stay lost before the operator restores it. The wait lets a safekeeper come back
-                        with its disk. The clocks of the nodes that run the operator must differ by less than this. When
+                        with its disk. The clocks of the operator's nodes must differ by less than this period. When
                         absent, the cluster's value applies.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
@@ -183,10 +185,10 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
-                      description: "Which other members must respond before a replica is restored. All: every member that has not lost the
-                        timeline, but after unknownTimeout only as many as with Quorum. Quorum: so many members that one
-                        of them has every acknowledged commit, which is 2 of 3. When absent, the cluster's value
-                        applies."
+                      description: "Which other members must respond before a replica is restored. Quorum: enough members to be sure that one
+                        of them has every acknowledged commit. With three members, that means both others. All: every
+                        member that has not lost the timeline; after unknownTimeout, the rule of Quorum applies. When
+                        absent, the cluster's value applies."
                       enum:
                         - All
                         - Quorum
@@ -408,26 +410,27 @@ spec:
                       pattern: ^[0-9]+$
                       type: string
                     owedLsn:
-                      description: An LSN after highestCommitLsn that the pageserver reported while members were unreachable. Removed once a
-                        replica reaches it.
+                      description: An LSN after highestCommitLsn that the WAL must once have reached, according to the pageserver. The
+                        operator stores it while members are unreachable, and removes it once a replica's WAL reaches
+                        it.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     readAt:
-                      description: When the operator last read highestCommitLsn as the furthest commit.
+                      description: When the replicas last reported highestCommitLsn as their newest commit.
                       format: date-time
                       maxLength: 64
                       type: string
                     replacedBytes:
-                      description: Bytes of known commits that were lost when Neon went on with another history by itself. Present until a
-                        person accepts that loss.
+                      description: Bytes of committed WAL that were lost because Neon wrote different WAL at the same LSNs, without a rescue
+                        or force-donor. Present until a person accepts that loss.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     replacedEndLsn:
-                      description: The last known commit of a history that was replaced. Present while remote storage may still have WAL
-                        segments of that history.
+                      description: LSN of the last known commit in the timeline's previous history, which other WAL has replaced. Present
+                        while remote storage may still have segments of that previous history.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
@@ -455,7 +458,7 @@ spec:
                         - untilLsn
                       type: object
                     rescue:
-                      description: Id of the last rescue. That rescue chose this history.
+                      description: Id of the last rescue, which chose the history that this baseline describes.
                       maxLength: 64
                       type: string
                     resumedTerm:
@@ -531,7 +534,7 @@ spec:
                         type: string
                       type:
                         description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
-                          Protected, and a condition for each further warning."
+                          Protected, and a separate condition for each warning."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -574,8 +577,8 @@ spec:
                       maxLength: 64
                       type: string
                     lost:
-                      description: The lost replicas that this fence was raised for. The fence is valid for each of them until its safekeeper
-                        restarts.
+                      description: The lost replicas whose votes this fence invalidates. The fence stops counting for a replica when that
+                        replica's safekeeper restarts.
                       items:
                         properties:
                           processStartedAt:
@@ -685,8 +688,8 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 holders:
-                  description: Safekeepers that have had the timeline at any time since every member last had it. Absent while exactly the
-                    members have it.
+                  description: Safekeepers that have had a replica at any time since the timeline last had all its replicas. Absent while
+                    all members, and no other safekeepers, have a replica.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -707,7 +710,7 @@ spec:
                       description: What the rescue stores in addition to status.rescue.
                       properties:
                         hadQuorum:
-                          description: True once a majority of the members has had the WAL of the replica that the rescue copies.
+                          description: True once the survivor's WAL, which the rescue copies, has reached a majority of the members.
                           type: boolean
                         keepsEmptyRecords:
                           description: True if the kept WAL ends in records that change no data. The pageserver never uploads such records.
@@ -778,8 +781,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 membersWhenWhole:
-                  description: The list of members as it was the last time that every member had the timeline. Absent while every member
-                    has it.
+                  description: The members that the timeline had when it last had all its replicas. Absent while it has them all.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -925,8 +927,8 @@ spec:
                   maxLength: 16
                   type: string
                 remedy:
-                  description: The kind of step that status.message recommends, as one CamelCase word. Present only if the reason does not
-                    imply the step.
+                  description: The kind of step that status.message recommends, as one CamelCase word. Absent if the step already follows
+                    from the reason of the timeline's state.
                   maxLength: 64
                   type: string
                 replacement:
@@ -1037,12 +1039,10 @@ spec:
                         pattern: ^[0-9]+$
                         type: string
                       wasDamaged:
-                        description: True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it still
-                          is.
+                        description: "True if the replica was Damaged and may still be: its current state, such as Unreachable, does not tell."
                         type: boolean
                       wasHollow:
-                        description: True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it still
-                          is.
+                        description: "True if the replica was Hollow and may still be: its current state, such as Unreachable, does not tell."
                         type: boolean
                     required:
                       - safekeeperId
@@ -1083,8 +1083,8 @@ spec:
                     compute:
                       description: "What has become of a running compute. Found, Fenced: the rescue is reconnecting it to the new replicas.
                         Resumed: it goes on without a restart. Stuck: it does not send its WAL. Foreign: it has written
-                        another history. Started: a compute was elected without the rescue's help, and may be a new one.
-                        Absent while no compute has connected."
+                        another history. Started: a compute has connected by itself, and may have been started after the
+                        loss. Absent while no compute has connected."
                       enum:
                         - Found
                         - Fenced
@@ -1118,8 +1118,8 @@ spec:
                       description: Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.
                       type: boolean
                     id:
-                      description: Id of the rescue's plan. It is a hash of the timeline, of where the WAL comes from, of the lowest LSN that
-                        is kept, and of everything that is given up.
+                      description: Id of the rescue's plan. It is a hash of the timeline, the origin of the WAL, keepLsn, and everything that
+                        is given up.
                       maxLength: 64
                       type: string
                     invocation:
@@ -1158,13 +1158,13 @@ spec:
                       description: True once the pageserver has read all usable WAL in remote storage, or there was none.
                       type: boolean
                     keepLsn:
-                      description: The decision holds only if WAL up to this LSN is kept. If less is left, the rescue is abandoned and needs a
-                        new decision.
+                      description: Your decision to rescue is valid only if the WAL up to this LSN can be kept. If less is left, the rescue is
+                        abandoned and needs a new decision.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
                     lacksPreviousRecord:
-                      description: True if Postgres cannot start at lsn, so that the rescue first writes a WAL record.
+                      description: True if Postgres can start only after the rescue has written one more WAL record at lsn.
                       type: boolean
                     lostBranches:
                       description: Branches of this timeline that begin after lsn. They are lost, unless remote storage or a running compute
@@ -1177,7 +1177,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     lostWith:
-                      description: Id of the rescue in which an ancestor timeline lost the WAL up to this branch's branch point.
+                      description: Id of an ancestor timeline's rescue that gave up the WAL at which this branch begins.
                       maxLength: 64
                       type: string
                     lsn:
@@ -1280,7 +1280,7 @@ spec:
                       pattern: ^[0-9]+$
                       type: string
                     times:
-                      description: Times that go with the plan's LSNs, as far as they are known.
+                      description: When the kept and the lost commits were made, as far as that is known.
                       properties:
                         lastKept:
                           description: Time of the last commit that the pageserver has.
@@ -1327,7 +1327,8 @@ spec:
                       minimum: 0
                       type: integer
                     walReplacedBytes:
-                      description: How many of walLostBytes lie before lsn, where other WAL has replaced them. Absent if none do.
+                      description: "The part of walLostBytes that lies before lsn: there, different WAL has replaced the lost WAL. Absent if
+                        0."
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

@@ -80,7 +80,7 @@ export function planRefill(
   // because an election was running, or may have lost its network.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
-    if (isWaiting && areBehind(fence, witnesses)) {
+    if (isWaiting && haveWalAfter(fence, witnesses)) {
       // The replica gets the highest term of all members. It must not vote in an earlier term, in which the others may
       // still have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
@@ -124,7 +124,7 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
  * Whether every witness has WAL from a compute that was elected after the fence. Each witness then has everything that the lost replica
  * ever acknowledged. Later commits reach all witnesses too, because the hollow replica acknowledges nothing.
  */
-function areBehind(fence: Fence, witnesses: readonly Witness[]): boolean {
+function haveWalAfter(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);
 }
 

@@ -37,7 +37,7 @@ function askForId(pod: Pod): Advice {
   const how = id === undefined ? ', with its --id in place of ID' : '';
   const why = isInRestore(pod) ? 'Its restore container needs the id, so' : 'To get advice on its node and its volume,';
   return {
-    text: `${why} say which safekeeper pod ${name} is${how}`,
+    text: `${why} say which safekeeper runs in pod ${name}${how}`,
     action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },
   };
 }

@@ -42,7 +42,7 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
       (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
       (error: unknown) => {
         const isBad = error instanceof SyntaxError || (error instanceof Failure && BAD_REQUESTS.has(error.reason));
-        if (!isBad) options.log.warn({ error: describeError(error) }, 'The webhook could not review a new pod');
+        if (!isBad) options.log.warn({ error: describeError(error) }, 'The webhook could not review a request');
         response.writeHead(isBad ? 400 : 500).end(isBad ? EXPECTED : "see the operator's log");
       },
     );

@@ -129,9 +129,9 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'says which safekeeper a pod is': {
-    words: /^.*say which safekeeper pod safekeeper-\d+/,
+    words: /^.*say which safekeeper runs in pod safekeeper-\d+/,
     perform({ kubernetes }, { lead }) {
-      for (const [, pod, id] of lead.matchAll(/which safekeeper pod (safekeeper-(\d+))/g))
+      for (const [, pod, id] of lead.matchAll(/which safekeeper runs in pod (safekeeper-(\d+))/g))
         kubernetes.patch('pods', pod!, { metadata: { annotations: { 'safekeeper.dev/id': id } } });
     },
   },
