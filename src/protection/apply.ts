@@ -51,8 +51,8 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // Order matters here. While the PodDisruptionBudget allows an eviction, it counts only pods with the label `verified`. So add labels
-    // before the budget begins to allow an eviction, and remove labels only after it has stopped allowing one.
+    // Order matters here. A PodDisruptionBudget that allows an eviction counts only pods with the label `verified`. So if the budget is to
+    // allow an eviction, update the labels first. If the budget is to allow none, write the budget first.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
@@ -95,8 +95,9 @@ export class Applier {
   }
 
   /**
-   * Whether the operator has just read the status of each of the safekeeper's timelines; if not, this requests the reads. A scan does not
-   * show that a compute has lost its connection to a safekeeper. Only a timeline's status does, and that may have been read an hour ago.
+   * Whether the operator has just read the status of each of the safekeeper's timelines. If not, this function requests the reads. They are
+   * needed because only a timeline's status shows that a compute has lost its connection to a safekeeper; a scan does not. The last read of
+   * a timeline may be an hour old.
    */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;

@@ -97,7 +97,7 @@ export class Observer {
     };
   }
 
-  /** Undefined if the pods could not be read. */
+  /** Reads all facts for one reconcile. Returns undefined if the pods could not be read. */
   // oxlint-disable-next-line complexity
   async observe(
     round: Round,
@@ -143,7 +143,7 @@ export class Observer {
 
   /**
    * Takes note of the result of writing the PodDisruptionBudget. If an admission policy has refused the write, the operator repeats its dry
-   * run of the budget, because that policy may have been created after the last dry run.
+   * run of the budget. The policy may be newer than the last dry run, whose result would then be outdated.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -205,7 +205,7 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
-    // If a pod may soon be restarted, read the pods' nodes and volumes. The restart has to wait until they show that the new pod could
+    // If a pod may soon be restarted, read the pods' nodes and volumes. The restart waits until these objects show that the new pod could
     // start.
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
@@ -229,9 +229,11 @@ export class Observer {
   }
 
   /**
-   * Reads the pods' nodes and volumes, which show whether a new pod could start. Unless a restart is near, only the advice in findings
-   * needs them, so they are read rarely. They are read more often while they show that a new pod could not start, so that the advice about
-   * that disappears soon after a person has fixed the cause.
+   * Reads the pods' nodes and volumes, which show whether a new pod could start. The result is cached:
+   * - for `RECHECK_MS` if a pod may soon be restarted;
+   * - for `ADVICE_RECHECK_MS` if a new pod could not start or a timeline is blocked, so that the advice in the status changes soon after a
+   *   person has fixed the cause;
+   * - for `SLOW_RECHECK_MS` otherwise, because the result is then needed only for the advice in findings.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
     const { pods, owners, status } = observed;
@@ -263,9 +265,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change. Compared with an old copy of its workload, a new pod would look
-    // outdated, and an outdated pod would look current. If `guardRollouts` was just turned off, that outdated pod would lose its label
-    // `guarded` too early.
+    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator would take up-to-date
+    // pods for outdated, and outdated pods for up to date. For example, just after `guardRollouts` is turned off, an outdated pod would
+    // lose the label `guarded` too early. That label keeps the workload's controller from deleting all outdated pods at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
@@ -310,7 +312,8 @@ export class Observer {
     const closed = closedBudget(view, source.pods.selector, 'a dry run');
     const tryClosing = () => tryBudget(this.options.client, round.object, closed, round.signal);
     const lifetimeMs = protection === undefined ? SLOW_RECHECK_MS : BUDGET_TRIAL_MS;
-    // Ignore errors of this dry run other than a policy's refusal. The real write of the PodDisruptionBudget reports them.
+    // The dry run only asks whether an admission policy refuses the PodDisruptionBudget. Ignore any other error here, because the real
+    // write of the budget will report that error.
     const refusal = await this.recent.closing.get(closed.spec, lifetimeMs, tryClosing).catch(() => undefined);
     return { ...budgets, refusal: refusal ?? this.budgetRefusal };
   }
@@ -351,7 +354,7 @@ export function isRestartInSight(observed: Observed): boolean {
   return isAdopting || isRolling || wantedRepairs.size > 0 || openEviction(observed) !== undefined;
 }
 
-/** Whether the status may have to advise a person to restart a pod, because of a timeline or a finding. */
+/** Whether the status may have to advise a person to restart a pod, in order to heal a blocked timeline or to resolve a finding. */
 function mayAdviseRestart(observed: Observed): boolean {
   const { status, owners, pods } = observed;
   if ((status.timelines?.blocked ?? 0) > 0) return true;

@@ -90,8 +90,8 @@ function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
 }
 
 /**
- * The pod to restart, if any. A repair takes two reconciles: the first stores it in the status, and a later one
- * restarts the pod, once the PodDisruptionBudget blocks all other evictions.
+ * The pod to restart, if any. A repair takes at least two reconciles. The first reconcile stores the repair in the status. A later
+ * reconcile restarts the pod, once the PodDisruptionBudget blocks all other evictions.
  */
 function planRestart(observed: Observed, { repair }: Repairs): Restart | undefined {
   const { status, mayChange } = observed;
@@ -101,8 +101,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If this reconcile changes `status.protection.repair`, restart no pod now. The next repair is planned only after that change is stored,
-  // and until then a rollout could restart a pod that ought to wait for its repair.
+  // If this reconcile changes `status.protection.repair`, restart no pod now. The next repair can be planned only after the change is
+  // stored. A rollout that went ahead in the meantime could restart a pod that ought to wait for its repair.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -138,11 +138,12 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: Roll
   );
 }
 
-/** Whether the next pod gets `restore` from a template, and a rescue cannot use that container to read remote storage. */
+/** Whether the next pod gets `restore` from its pod template, and a rescue cannot use that `restore` to read remote storage. */
 function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
   const rehearsal = rehearsalOf(observed, pod);
   if (rehearsal?.restore !== 'Template') return false;
-  // A current pod comes back as it is. It shows more than its template, such as an image that a webhook has pointed at a mirror.
+  // If the running pod is up to date, its replacement will be the same, so judge the running pod instead of the template. Only the running
+  // pod shows what webhooks change, for example an image name that was rewritten to point at a mirror.
   const next = state === 'Current' || state === 'Unproven' ? pod : rehearsal.next;
   return !mayReadStorage(pod, next, observed.pods, observed.operator?.image);
 }

@@ -18,8 +18,8 @@ export class Recent<Value> {
   }
 
   /**
-   * Returns the cached result, or repeats the call if the result is too old or was for another `input`. If the lifetime
-   * is short, it also requests a reconcile for when the result expires.
+   * Returns the cached result. Runs `call` again if that result is older than `lifetimeMs`, or was computed for another `input`. If the
+   * lifetime is shorter than `RESYNC_MS`, this method also requests a reconcile for the time at which the result expires.
    */
   async get(input: unknown, lifetimeMs: number, call: () => Promise<Value>): Promise<Value> {
     const { clock, requestReconcile } = this.wakeUps;
@@ -41,8 +41,8 @@ export class Recent<Value> {
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
 /**
- * How long a result stays cached if every known change already clears it from the cache. This limit matters only if a change goes
- * unnoticed.
+ * The cache lifetime for results that the operator normally refreshes as soon as it notices a change. This lifetime matters only if the
+ * operator misses a change.
  */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;

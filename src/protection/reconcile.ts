@@ -47,7 +47,7 @@ interface Entry {
   readonly closed: AbortController;
   /** Monotonic time at which the cluster's last reconcile began. */
   reconciledAtMs: number;
-  /** The minimum time between the start of one reconcile and the start of the next, if a change triggers the next. */
+  /** When a change triggers a reconcile, that reconcile starts no sooner than this long after the previous reconcile started. */
   stepMs: number;
   /** The last status that the cluster controller built. */
   status: SafekeeperClusterStatus;
@@ -126,8 +126,8 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // During a rescue, pause for at least four times as long as this reconcile took. In a large cluster these reconciles would otherwise
-    // take CPU time away from the rescues.
+    // During a rescue, allow the next reconcile early, but not before four times the duration of this reconcile (at most `STEP_MS`). In a
+    // large cluster, more frequent reconciles would take CPU time away from the rescues.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;

@@ -11,8 +11,8 @@ export interface EvictionRequest {
 }
 
 /**
- * Decides on an eviction as the operator's own PodDisruptionBudget would. Returns why the pod has to stay, or undefined if it may be
- * evicted. In the latter case it also takes the lock that lets only one pod stop at a time (turn.ts).
+ * Decides on an eviction as the operator's own PodDisruptionBudget would. Returns why the pod has to stay, or undefined if the pod may be
+ * evicted. Before it allows a real eviction, this function takes the lock that lets only one pod stop at a time (turn.ts).
  */
 export async function reviewEviction(
   client: Pick<KubeClient, 'mergePatch'>,

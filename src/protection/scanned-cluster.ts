@@ -12,7 +12,7 @@ export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = {
   readonly timelines: readonly string[];
   readonly cause: string;
-  /** Other safekeepers that the rescue may restart at the same time, because none of their timelines can commit. */
+  /** Other safekeepers that the rescue may restart together with this safekeeper, because none of their timelines can commit anyway. */
   readonly together?: readonly number[];
 };
 
@@ -26,15 +26,15 @@ export interface RepairOutlook {
   readonly obstacles: readonly LastingBlocker[];
   /** The reasons for which the command `repair` would refuse to restart the pod. */
   readonly refusals: readonly Blocker[];
-  /** Set if the safekeeper's next pod gets `restore` from a template, and that container cannot be used to read remote storage. */
+  /** Set if the safekeeper's next pod gets `restore` from its pod template, and that `restore` cannot be used to read remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
   /** Set if the safekeeper's data is on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if this safekeeper must not be stopped now, because another safekeeper has to be repaired first, but a person can make it safe to
-   * stop. For that, the person has to stop the computes of all timelines that lack a replica.
+   * Set if the safekeeper can be stopped safely only after a person has stopped the computes of all timelines that lack a replica. While
+   * those computes run, another safekeeper has to be repaired first.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -69,7 +69,10 @@ export interface ScannedCluster {
    * replace, and for which timelines a person has accepted a loss of commits.
    */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
-  /** Whether the operator is currently carrying out this decision of a person, for the timeline given as `tenant/timeline`. */
+  /**
+   * Whether the operator is currently carrying out `decision`, by which a person has accepted a loss of commits on `timeline`. The timeline
+   * is given as `tenant/timeline`.
+   */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
    * Passes on whether and how each safekeeper's bad replicas can be repaired, so that the statuses of the timelines can say so.
@@ -78,7 +81,8 @@ export interface ScannedCluster {
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
    * The timelines and their WAL positions, for the pods' rosters. Undefined before the first scan. `kept` is the list that the status has
-   * now. A timeline keeps its position from `kept` if its WAL has only grown since, so that the rosters need not be written again.
+   * now. If a timeline's WAL has only grown since `kept` was made, the result repeats the old position, so that the rosters need not be
+   * written again.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
@@ -88,8 +92,8 @@ export interface ScannedCluster {
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /**
-   * Up to `count` of the safekeeper's timelines, each with another member that has it. The selection begins at the
-   * index `from`, and wraps around.
+   * Up to `count` of the safekeeper's timelines. Each comes with another member that has a replica of that timeline. The selection begins
+   * at the index `from` in the safekeeper's timelines, and wraps around at the end.
    */
   readonly sharedWith: (
     id: number,

@@ -4,8 +4,8 @@ import type { Clock } from '../base/clock.ts';
 export interface WakeUps {
   readonly clock: Clock;
   /**
-   * Requests a reconcile after the delay. Of several requests, the one that is due first counts. Each reconcile clears all requests, so
-   * callers must request again in every reconcile until their time has come.
+   * Requests a reconcile after the delay. If there are several requests, the earliest counts. Every reconcile clears all pending requests.
+   * So a caller that is still waiting must repeat its request in each reconcile.
    */
   readonly requestReconcile: (delayMs?: number) => void;
   /**
@@ -16,8 +16,9 @@ export interface WakeUps {
 }
 
 /**
- * The minimum time between two reconciles that changes trigger. During a restart or a volume replacement, the cluster is also reconciled at
- * this interval, because those wait for things that no watch reports: reads of timelines, changes of claims, and the end of a backoff.
+ * The minimum time between two reconciles that are triggered by changes. While a pod restart or a volume replacement is under way, the
+ * cluster is also reconciled at this interval. Both procedures wait for things that no watch reports: reads of timelines, changes of
+ * claims, and the end of a backoff.
  */
 export const STEP_MS = 2_000;
 /** Used instead of `STEP_MS` during a rescue. It is short because commits are waiting, and each restart of a pod takes three reconciles. */

@@ -14,8 +14,8 @@ export interface WatchesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'watch'>;
   readonly stop: AbortSignal;
   /**
-   * How many more watches this class may open, counted over all clusters. Each watch takes a connection to the API server, and the limit
-   * leaves enough connections for the other watches, which the operator cannot work without.
+   * How many more watches this class may open, counted over all clusters. Each watch takes a connection to the API server. The limit leaves
+   * enough connections for the operator's essential watches, which are opened outside this class.
    */
   readonly watchSlots: { free: number };
 }
@@ -23,7 +23,7 @@ export interface WatchesOptions extends WakeUps {
 interface Watch {
   /** Changes whenever the watched objects do. Undefined unless the watch is open. */
   revision?: number | undefined;
-  /** Monotonic time at which the watch may be opened again. Infinity while it runs. */
+  /** Monotonic time at which the watch may be opened again. Infinity while the watch runs. */
   retryAtMs: number;
   cancel?: () => void;
 }

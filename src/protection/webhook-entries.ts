@@ -15,8 +15,8 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // Pods of replaced safekeepers must not be created without the webhook, even if their template has `restore`. Only
-  // the webhook tells such a pod's `restore` that the safekeeper must not run again.
+  // A safekeeper that has a successor (`spec.replace`) must not run again, and only the webhook tells `restore` so. With
+  // `failurePolicy: Fail`, the pod of such a safekeeper is therefore not created without the webhook, even if its template has `restore`.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -24,16 +24,16 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
       protection?.injectRestore === true
         ? { selector, failurePolicy: protection.failurePolicy, awaitedClaims: claims }
         : undefined,
-    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. Somebody else's budget may then select the pods, in
-    // which case the operator cannot use a budget of its own.
+    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. For all the operator knows, somebody else's budget
+    // selects the pods, and that would keep the operator from using its own budget.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
 }
 
 /**
- * The pods whose eviction the operator's own budget would refuse now. They are named in the webhook's configuration, so
- * that their evictions fail even while no operator responds.
+ * The pods whose eviction the operator's own PodDisruptionBudget would refuse now. The webhook's configuration lists these pods by name, so
+ * that the API server refuses to evict them even while no operator responds.
  */
 function heldPods(evidence: Evidence): string[] {
   const budget = planBudget(evidence, true);

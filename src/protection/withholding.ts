@@ -43,8 +43,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
 }
 
 /**
- * Withholds `restore` in advance, before any pod has failed, if the dry runs show that it would keep a pod from
- * starting.
+ * Decides to leave `restore` out of new pods before any pod has failed, if the dry runs show that `restore` would keep a pod from starting.
  */
 function foresee(
   { rehearsals = [], pods }: Evidence,
@@ -53,8 +52,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Do not begin to leave `restore` out while all pods are gone or still starting. No pod has pulled the image then, but the pull may well
-  // succeed. Also, after all pods were down, their disks are most likely to need `restore`.
+  // A pull secret may seem to be missing while all pods are gone or still starting. Do not begin to leave `restore` out in that situation.
+  // No pod has had the chance to pull the image, and the pull may well succeed. Also, after all pods were down, their disks are especially
+  // likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -63,9 +63,11 @@ function foresee(
 }
 
 /**
- * The operator's last eviction of a pod, as long as the evicted safekeeper is not back. The operator deletes a pod in order to get rid of
- * its `restore` container only during this time. The reason is that the safekeeper was seen with its replicas just before the eviction. At
- * any other time its disk may be empty, and need `restore`.
+ * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
+ *
+ * If `restore` keeps a new pod from starting, the operator may delete the pod, so that the pod is created again without `restore`. The
+ * operator does so only after an eviction that this function returns, because the safekeeper was seen with its replicas just before the
+ * eviction. In any other situation the disk may be empty, and then the pod needs `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -89,8 +91,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // `restore` may have failed because the disk is empty, and then the pod must not start without it. So blame the container only if the pod
-  // still has the disk that it had before the eviction.
+  // `restore` may have failed because the disk is empty, and on an empty disk the pod must not start without `restore`. So blame the
+  // container only if the pod still has the same disk as before the eviction.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
@@ -112,9 +114,9 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * Describes how the `restore` container has failed to run. Undefined if it is still working, or if it has written its report (the
- * container's termination message). A report shows that the container itself works. If the pod does not start in spite of that, the problem
- * is the disk, because a working `restore` never holds back a safekeeper whose disk is intact.
+ * Describes how the `restore` container has failed to run. Undefined if the container is still at work, or has written its termination
+ * message. That message proves that the container can run. If the pod does not start in spite of the message, the disk is at fault, because
+ * `restore` never holds back a safekeeper whose disk is intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether applying the manifests that `check` prints would fix the finding. For most findings the reason is enough to tell. For the three
-  // reasons below it is not, so look for the advice to apply the manifests in the text of `fix`. A status that an earlier release wrote has
-  // no other field that would tell.
+  // Whether applying the manifests that `check` prints would fix the finding. Usually the finding's `reason` answers that. A finding with
+  // one of the three reasons below can have several causes, so test whether its `fix` text advises applying the manifests. The text has to
+  // be used because a status that an earlier release wrote has no other field with this information.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

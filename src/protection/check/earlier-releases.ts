@@ -7,8 +7,8 @@ import type { Pod } from '../pods/pod.ts';
 // their templates, or the permissions in their namespace.
 
 /**
- * These patterns recognize certain findings by their text. The findings all have the reason `Undetermined`, and the status may have been
- * written by another release of the operator, so there is no other field to go by.
+ * These patterns recognize certain findings by their text. The field `reason` cannot tell these findings apart, because it is
+ * `Undetermined` for all of them. No other field can be relied on, because another release of the operator may have written the status.
  */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
@@ -16,8 +16,9 @@ const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /**
- * Whether the finding only says that a test, such as a dry run, is still missing. Clusters from earlier releases can have such findings
- * after an upgrade of the operator. `check` does not fail for them, so that a script which passed before the upgrade still passes.
+ * Whether the finding only says that a test, such as a dry run, has not been made yet. A cluster that was set up with an earlier release
+ * can get such findings when the operator is upgraded. These findings do not make `check` fail, so that a script which passed before the
+ * upgrade still passes.
  */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;

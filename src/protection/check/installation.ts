@@ -62,7 +62,10 @@ function releaseOf({ annotations = {} }: ObjectMeta): Installation['release'] {
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
-/** What an administrator applies so that the operator may protect the pods of a namespace, as in deploy/protection. */
+/**
+ * The manifests that an administrator applies to let the operator protect the pods of a namespace. They correspond to the files in
+ * deploy/protection.
+ */
 export function permissionsFor({ name, account, guard, release }: Installation, namespace: string): Manifest[] {
   const apiGroup = 'rbac.authorization.k8s.io';
   const binding = (kind: string, role: string, scope: object) => ({

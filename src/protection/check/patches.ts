@@ -24,7 +24,7 @@ interface Source {
   readonly spec: Pod['spec'];
   /** The JSON Pointer to the pod template within its workload. Empty if the pod itself is patched. */
   readonly root: string;
-  /** The command that applies a patch. For a pod without a workload it returns a sentence instead. */
+  /** Returns the command that applies a patch. For a pod without a workload, returns an instruction in words instead. */
   readonly commandFor: (patch: readonly object[]) => string;
 }
 

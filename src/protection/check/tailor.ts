@@ -99,8 +99,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // Propose `replaceVolumesAfter` only if `guardRollouts` was proposed. That is a way to tell whether Kubernetes supports admission
-  // policies, which both settings need.
+  // `replaceVolumesAfter` needs a Kubernetes that supports admission policies. `check` proposes `guardRollouts` only on such a Kubernetes,
+  // so `guardRollouts` serves as the test here.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

@@ -25,7 +25,8 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // While the cluster cannot be scanned, leave the budget as it is, as if no operator ran.
+  // If the cluster cannot be scanned, leave the budget as it is, provided that every needed safekeeper still has a pod that was seen with
+  // all its replicas. The budget then works as it does while no operator runs.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -49,8 +50,8 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 }
 
 /**
- * The number of the cluster's pods, including those that are missing now. A budget that is to allow no eviction uses
- * this as `minAvailable`. With a lower value, it would allow an eviction as soon as a missing pod returns.
+ * The number of the cluster's pods, including pods that are missing now. To block all evictions, the operator uses this number as the
+ * budget's `minAvailable`. With a lower number, the budget would allow an eviction as soon as a missing pod returns.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

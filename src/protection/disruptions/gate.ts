@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /**
-   * The operator restarts a pod at the same time as another one that a rescue restarts. This is done only if none of
-   * the pod's timelines can commit anyway.
+   * A rescue restarts another pod, and the operator restarts this pod at the same time. The operator does so only if none of this pod's
+   * timelines can commit anyway.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -66,8 +66,8 @@ export interface GateView extends SuccessorView {
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
 
 /**
- * A rule that can forbid the removal of a pod. It applies to every purpose of a removal that is not in `except`. If the rule forbids the
- * removal, it must also tell the user what to do, unless the obstacle is temporary (`isPassing`).
+ * A rule that can forbid the removal of a pod. `except` lists the purposes of a removal, such as `Drain`, to which the rule does not apply.
+ * A rule that forbids a removal must also tell the user what to do, unless the obstacle is temporary (`isPassing`).
  */
 type Rule = { readonly except: readonly Purpose[] } & (
   | { readonly ask: Ask<Objection>; readonly isPassing?: false }
@@ -75,8 +75,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * The removals whose time has already been chosen: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts). They skip
- * the rules that only look for a good moment for one of the operator's own restarts.
+ * The removals whose time has already been chosen: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts). Some rules
+ * serve only to find a good moment for a restart that the operator starts by itself. The removals in this list skip those rules.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
@@ -148,8 +148,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // This rule applies only to drains. A drain may evict any of the pods, so it needs a cluster that can spare each of them. Other
-    // removals are about one particular pod, which the rule `Needed` checks.
+    // This rule applies only to drains. A drain may evict any of the pods, so the cluster must be able to spare each pod. Every other
+    // removal concerns one particular pod, and the rule `Needed` checks whether the cluster can spare that pod.
     except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
@@ -180,8 +180,8 @@ export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[
 }
 
 /**
- * Whether the safekeeper's data outlives the pod. It does not if its claim is being deleted, because Kubernetes
- * finishes that deletion as soon as the pod ends.
+ * Whether the safekeeper's data outlives the pod. False also if the pod's claim is being deleted, because Kubernetes finishes deleting the
+ * claim as soon as the pod ends.
  */
 function outlivesPod({ identities, sites }: GateView, pod: Pod): boolean {
   const layout = layoutOf(pod, identities);

@@ -66,13 +66,14 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 }
 
 /**
- * The admission policy that lets the operator create pods only in dry runs, which RBAC cannot express. It applies to the operator's service
- * account, and to any other service account that has the operator's role.
+ * The admission policy that lets the operator create pods only in dry runs, a limit that RBAC cannot express. The policy applies to the
+ * operator's service account, and to any other service account that has the operator's role.
  *
- * A policy cannot see roles, so the role has a permission that serves only as a marker: to update a SafekeeperCluster named `ONLY-DRY-RUN`.
- * No object can have that name, so anybody who may deploy the operator may also grant the marker.
+ * A policy can test permissions, but not roles. So the operator's role has a permission that serves only as a marker: to update a
+ * SafekeeperCluster named `ONLY-DRY-RUN`. No object can have that name, so the marker gives no real access. Anybody who may deploy the
+ * operator may also grant the marker.
  *
- * An expression must not check more than two permissions. A third exceeds the API server's cost limit, and the pod is refused.
+ * A CEL expression must not test more than two permissions. A third test exceeds the API server's cost limit, and the pod is refused.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";

@@ -34,8 +34,8 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
 }
 
 /**
- * Whether this pod's repair is still under way. Until it ends, the `result` that `status.protection.backoffs` has for the safekeeper is
- * that of an earlier repair, and says nothing about the current repair.
+ * Whether this pod's repair is still under way. If so, the safekeeper's `result` in `status.protection.backoffs` belongs to an earlier
+ * repair, and says nothing about the current repair.
  */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;

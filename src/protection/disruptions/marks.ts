@@ -13,9 +13,9 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. It keeps the
- * label until that process ends, even if a replica goes bad. In that case the operator blocks evictions by changing the
- * PodDisruptionBudget, not by removing the label.
+ * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. The pod
+ * keeps the label until the safekeeper's process ends. If a replica goes bad in the meantime, the label stays, and the operator blocks
+ * evictions by changing the PodDisruptionBudget instead.
  */
 export function marksFor(
   view: ClusterView,

@@ -16,9 +16,9 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
-// Rules that say whether the other safekeepers can do without a given one, used by gate.ts and for the PodDisruptionBudget. They check the
-// pods as well as `status.maintenance`, because that field is out of date as soon as a safekeeper restarts. If the answer is unknown, the
-// pod must stay.
+// Rules that say whether the cluster can do without a given safekeeper. gate.ts and the plan for the PodDisruptionBudget use these rules.
+// The rules check the pods as well as `status.maintenance`, because that field is out of date as soon as a safekeeper restarts. If the
+// answer is unknown, the pod must stay.
 
 /** Why the pod has to stay, as a message; undefined if it may be removed. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
@@ -38,13 +38,17 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
 }
 
 /**
- * Why a drain may not evict a pod now; undefined if it may. A drain may pick any of the pods, so the cluster must be able to spare each.
+ * Why a drain may not evict a pod now; undefined if an eviction is allowed. A drain may pick any of the pods, so the cluster must be able
+ * to spare whichever pod is picked.
  */
 export function objectionToAny(view: ClusterView): string | undefined {
   return objection(view, undefined, true);
 }
 
-/** Why the safekeeper's disk must not be given up; undefined if it may be. Above all, every other safekeeper must have all its replicas. */
+/**
+ * Why the safekeeper's disk must not be given up; undefined if nothing speaks against that. The main condition for giving a disk up is that
+ * every other safekeeper has all its replicas.
+ */
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
   if (unproven !== undefined) return `safekeeper ${unproven} has not been seen with all its replicas yet`;
@@ -59,8 +63,8 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
 }
 
 /**
- * Whether this safekeeper's disk may hold timelines although the operator knows of none. That is possible if the operator has never been
- * able to read this safekeeper, even when all the other safekeepers are empty.
+ * Whether this safekeeper's disk may hold timelines although the operator knows of no timeline in the cluster. If the operator has never
+ * been able to read this safekeeper, then finding all other safekeepers empty does not prove that the cluster is empty.
  */
 export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;

@@ -3,8 +3,8 @@ import { readinessChangedAtMs } from '../pods/pod.ts';
 import type { WantedRepairs } from '../scanned-cluster.ts';
 
 /**
- * How long a compute may need to reach a safekeeper's new pod. It may have the old address in a DNS cache for 30 s, and an attempt to
- * connect to that address may take 10 s more. The rest is a margin.
+ * How long a compute may need to reach a safekeeper's new pod. The compute's DNS cache may keep the old pod's address for 30 s, and an
+ * attempt to connect to that address may take 10 s more. The rest is a margin.
  */
 const PROBATION_MS = 60_000;
 

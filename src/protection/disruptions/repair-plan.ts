@@ -18,12 +18,13 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * How long a repair waits for its restarted pod if a person has declared that safekeeper gone. Such a safekeeper can be repaired because it
- * had come back. If it does not respond within this time, it counts as gone again.
+ * A safekeeper that a person has declared gone may come back, and may then be restarted for a repair. The repair waits this long for the
+ * safekeeper to respond. After this time the safekeeper counts as gone again.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
- * The longer limit that replaces `GONE_AGAIN_MS` while the pod's `restore` container responds, because `restore` may be copying timelines.
+ * How long a repair waits for a safekeeper that was declared gone, if the pod's `restore` container responds. The wait is longer than
+ * `GONE_AGAIN_MS`, because `restore` may be copying timelines.
  */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
@@ -35,22 +36,22 @@ const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /**
- * Causes of a repair in which no file is known to be bad, so that the restart is only a guess. If such a restart has
- * not helped, it is not repeated.
+ * The causes of a repair for which no file is known to be bad. The operator only guesses that a restart will help, and does not repeat a
+ * restart that has not helped.
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * A restart that has not helped normally holds back only further restarts for the same timelines. After this many restarts for a crashing
- * safekeeper or a stuck replica, it holds back all restarts of that safekeeper for that cause, whatever the timeline.
+ * After a restart that has not helped, the operator normally delays the next restart only if the same timelines need a repair again. That
+ * changes after this many restarts for one of the causes in `GUESSES` (a crashing safekeeper or a stuck replica). From then on, the
+ * operator delays every restart of that safekeeper for that cause, whichever timelines are affected.
  */
 const GUESSES_MAX = 2;
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
 
 /**
- * The cluster's current repair and the results of earlier ones, as the status should store them now. There is one
- * repair at a time. `wanted` has the safekeepers that need a restart, and that can stop without harm to their
- * timelines.
+ * The cluster's current repair and the results of earlier repairs, as the status should store them now. Only one repair runs at a time.
+ * `wanted` lists the safekeepers that need a restart and can stop without harm to their timelines.
  */
 // oxlint-disable-next-line complexity
 export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
@@ -103,8 +104,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
 }
 
 /**
- * Whether the repair waits for its pod to come back. That includes a safekeeper which a person has declared gone, because its
- * restart may be the only reason why it does not respond.
+ * Whether the repair should keep waiting for the restarted safekeeper to come back. For a limited time, the repair waits even for a
+ * safekeeper that a person has declared gone, because the restart may be the only reason why that safekeeper does not respond.
  */
 function isAwaited(view: GateView, { safekeeper, decidedAt }: Repair): boolean {
   const isGone = view.status.maintenance?.gone?.includes(safekeeper) === true;
@@ -141,7 +142,7 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 
 /**
  * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair has succeeded once the new pod has all
- * its replicas. It has failed if the same replicas are bad again before that.
+ * its replicas. The repair has failed if the same replicas need a repair again before the new pod has reached that state.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
@@ -162,8 +163,8 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
 }
 
 /**
- * Safekeepers that once served from their pod, and now crash at each start, for example on an empty control file. The
- * kubelet restarts only their container, so `restore` never checks the disk.
+ * The safekeepers that once served from their current pod, and now crash at each start, for example on an empty control file. After a crash
+ * the kubelet restarts only the safekeeper's container, not the init containers, so `restore` never gets to check the disk.
  */
 export function crashingIds(view: ClusterView): number[] {
   return view.pods.flatMap((pod) => {

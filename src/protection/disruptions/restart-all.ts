@@ -4,11 +4,11 @@ import { isTerminating, type Pod } from '../pods/pod.ts';
 import type { Blocker } from './blocker.ts';
 import { blockersOf, type GateView } from './gate.ts';
 
-/** What `repair --all` would do now. It is allowed if there is no blocker. */
+/** What the command `repair --all` would do now. The command may go ahead if `blockers` is empty. */
 export interface RestartOfAll {
   /** The pods, in the order in which they are deleted. */
   readonly pods: readonly Pod[];
-  /** Blockers that need a person come first. Each message names its pod or safekeeper. */
+  /** The reasons against the restart. Reasons that last until a person acts come first. Each message names its pod or safekeeper. */
   readonly blockers: readonly Blocker[];
 }
 
@@ -32,8 +32,8 @@ export function planRestartOfAll(view: GateView): RestartOfAll {
       })),
     ),
   ];
-  // Delete the pods with bad replicas first. If the command were interrupted in the opposite order, only the bad replicas would be left
-  // running, and could elect a compute without the good ones.
+  // Delete the pods with bad replicas first. If the good pods were deleted first and the command were then interrupted, only bad replicas
+  // would be left running. A compute could then win an election with the votes of bad replicas alone.
   const badCount = (pod: Pod) => view.identities.find(({ id }) => id === idOf(view, pod))?.badReplicas?.length ?? 0;
   return {
     pods: pods.toSorted((a, b) => badCount(b) - badCount(a) || a.metadata.name.localeCompare(b.metadata.name)),

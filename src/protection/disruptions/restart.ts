@@ -17,8 +17,8 @@ export interface Restart {
 }
 
 /**
- * Checks whether the pod may be removed now. If not, it sets the restart's `heldBy` to the first reason against the removal. Otherwise
- * `heldBy` stays as it was.
+ * Returns the restart with `heldBy` set to the first reason against removing the pod now. If there is no such reason, `heldBy` stays as it
+ * was.
  */
 export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };

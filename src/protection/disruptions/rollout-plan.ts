@@ -57,8 +57,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
 }
 
 /**
- * The name of somebody else's budget that would refuse the pod's eviction. Kubernetes always refuses it if two budgets
- * select the pod.
+ * The name of somebody else's PodDisruptionBudget that would refuse the pod's eviction. If two budgets select the pod, Kubernetes always
+ * refuses the eviction.
  */
 export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | undefined {
   const [budget, second] = budgets?.foreign.filter((each) => selects(each, pod)) ?? [];
@@ -66,8 +66,8 @@ export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | und
 }
 
 /**
- * Why a rollout may not replace a healthy pod now. A rollout needs everything that a drain needs, and in addition the pod that it replaced
- * last must be healthy again.
+ * Why a rollout may not replace a healthy pod now. All conditions for a drain's eviction must hold. In addition, the pod that the rollout
+ * replaced last must be healthy again.
  */
 export function whyNoTurn(view: RolloutView): string | undefined {
   const pods = podsInUse(view);

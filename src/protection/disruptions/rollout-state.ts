@@ -14,8 +14,8 @@ export type RolloutState =
   /** The pod is being removed because its workload was scaled down, or the pod has no StatefulSet or Deployment. */
   | 'Released'
   /**
-   * In a rollout, the pod's Deployment would start a second pod while this one still runs. Even `maxSurge: 0` does not prevent that while
-   * our admission policy refuses the deletion of the old pod.
+   * In a rollout, the pod's Deployment would start a second pod while the old pod still runs. That happens even with `maxSurge: 0`, as long
+   * as our admission policy refuses the deletion of the old pod.
    */
   | 'Surging'
   /**

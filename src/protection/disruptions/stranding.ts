@@ -125,8 +125,8 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
 }
 
 /**
- * Whether the safekeeper's data exists only on the pod's node. That is also true of a `hostPath` volume, although the scheduler does not
- * keep the pod on that node.
+ * Whether the safekeeper's data exists only on the pod's node. A `hostPath` volume counts too, although such a volume does not make the
+ * scheduler put the next pod on the same node.
  */
 function hasLocalData({ identities }: SuccessorView, pod: Pod, { volumes, nodes }: Site): boolean {
   const layout = layoutOf(pod, identities);

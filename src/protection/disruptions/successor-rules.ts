@@ -76,7 +76,8 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
 
 /**
  * Holds a restart back until the operator has attempted a dry run of the new pod. The result of the attempt does not matter here. So
- * restarts also go on if the operator lacks the permission for dry runs, as it does after an upgrade of only its image.
+ * restarts also go on if the operator lacks the permission for dry runs. That permission can be missing if somebody has upgraded the
+ * operator's image, but not its RBAC rules.
  */
 export function whyUntried(view: SuccessorView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

@@ -4,9 +4,9 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 
-// The *turn* is a lock that lets only one pod be stopped at a time. It is stored in a pod's annotation. The operator, its webhook and
-// `repair` each take the lock before they remove a pod. Without it they could not see that one of the others is about to remove another
-// pod.
+// The *turn* is a lock that lets only one pod be stopped at a time. The lock is stored in a pod's annotation. The operator, its webhook and
+// the command `repair` each take the lock before they remove a pod. Without the lock, two of them could each remove a different pod at the
+// same moment.
 
 /**
  * How long the lock on removing pods stays valid. The lock must last until the API server has accepted the pod's deletion, and other
@@ -15,8 +15,9 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 const TURN_MS = 30_000;
 
 /**
- * Reads the lock on removing pods from this pod's annotation. Returns the UID of the pod that may be removed, followed by the UIDs of any
- * pods that are deleted with it. Empty if the annotation is missing or has expired.
+ * Reads the lock that lets only one pod stop at a time, if this pod's annotation stores that lock. Returns the UID of the pod that the
+ * lock's holder may remove, followed by the UIDs of any pods that are deleted in the same step. Empty if the annotation is missing or has
+ * expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
@@ -44,12 +45,12 @@ export async function takeTurn(
 }
 
 /**
- * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or none if somebody else was
- * faster. The lock is held for the group's first pod only. That is enough, because once that pod is terminating, the rules in gate.ts let
- * nobody else remove a pod.
+ * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or no pods if somebody else took
+ * the lock first. The lock covers only the group's first pod. That is enough, because once the first pod is terminating, the rules in
+ * gate.ts let nobody else remove a pod.
  *
- * The lock is an annotation. Everybody writes it to the same pod, the cluster's first by name, and only if that pod is unchanged since it
- * was read. So of two callers at the same time, only one succeeds.
+ * The lock is an annotation on the cluster's pod whose name sorts first. The write succeeds only if that pod is unchanged since the caller
+ * read it. So of two simultaneous callers, only one gets the lock.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

@@ -61,8 +61,8 @@ function checkPermission(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports somebody else's PodDisruptionBudget on our pods, or an admission policy that refuses our budget. Neither is
- * reported while the webhook holds evictions back in place of our budget.
+ * Reports what keeps the operator from using its own PodDisruptionBudget: somebody else's budget that selects the pods, or an admission
+ * policy that refuses our budget. Nothing is reported while our webhook guards evictions in place of the budget.
  */
 function checkBudgets(evidence: Evidence): Finding[] {
   const { budgets, spec, evictionWebhook } = evidence;
@@ -119,8 +119,8 @@ function checkIds(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports a workload that lacks a pod because the API server refuses to create it. If that pod was already gone when the operator was
- * installed, the operator has never seen its safekeeper, and no other check would notice that it is missing.
+ * Reports a workload that lacks a pod because the API server refuses to create that pod. If the pod was already gone when the operator was
+ * installed, the operator has never seen the pod's safekeeper. No other check would then notice that a safekeeper is missing.
  */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
@@ -172,8 +172,9 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart must not change the condition `Protected`. So if the cluster had no finding, ignore the safekeeper that is being
-  // restarted. If it had findings, report that safekeeper, because the findings may have vanished together with its pod.
+  // A planned restart must not change the condition `Protected`. So if the cluster had no finding before, ignore the safekeeper that is
+  // being restarted. If the cluster had findings, report that safekeeper as absent. Otherwise the findings about its pod would vanish with
+  // the pod, and the cluster would look protected.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

@@ -32,8 +32,8 @@ export interface Evidence extends RolloutView {
   /** Whether the webhook is registered to add `restore` to this cluster's pods, and if not, why. */
   readonly registration?: Registration | undefined;
   /**
-   * Whether the webhook answers evictions. Absent if the operator's own budget holds evictions back, so that the
-   * webhook is not needed.
+   * Whether the API server asks our webhook about evictions. Absent if the operator's own PodDisruptionBudget guards evictions, because the
+   * webhook is then not needed for that.
    */
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;

@@ -224,8 +224,8 @@ function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
 }
 
 /**
- * Reports why the operator leaves `restore` out of new pods. The reason comes from the status, because the pod in which
- * `restore` failed is gone.
+ * Reports why the operator leaves `restore` out of new pods. The reason is taken from the cluster's status, because the pod in which
+ * `restore` failed no longer exists.
  */
 function checkTakenBack(evidence: Evidence): Finding[] {
   const { reason, message } = evidence.withheld ?? {};
@@ -307,8 +307,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. Pods on a dead node are ignored, because their `restore` cannot run again to update its report. A
- * problem in such an old report would for ever keep the safekeeper from getting a new volume.
+ * The pods that are not on a dead node. On a dead node `restore` cannot run again, so its termination message never changes. If that old
+ * message named a problem, the resulting finding would for ever keep the safekeeper from getting a new volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =
@@ -354,8 +354,8 @@ function checkStarts(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports `Undetermined` until some pod has pulled the image, and its `restore` has reached a peer. The lack of other
- * findings does not prove that `restore` works.
+ * Reports `Undetermined` until `restore` has been seen to work: some pod must have pulled the image of `restore`, and some `restore` must
+ * have reached another safekeeper. The mere lack of other findings does not prove that `restore` works.
  */
 function checkProof(evidence: Evidence): Finding[] {
   const { pods, rehearsals = [], operator, spec } = evidence;

@@ -5,8 +5,8 @@ import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
 /**
- * The pause before a safekeeper is asked again for its settings and timelines grows by this much for each of its timelines. The reason is
- * that each timeline adds about 1.5 KiB to the response.
+ * The operator regularly asks each safekeeper for its settings and timelines. Each timeline adds about 1.5 KiB to the response, so each
+ * timeline lengthens the pause between two such requests by this much.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 

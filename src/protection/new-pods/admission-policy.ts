@@ -7,7 +7,8 @@ import type { KubeObject, ObjectName, OwnerReference, ResourceType } from '../..
 import { unlessMissing } from '../api-calls.ts';
 import { KEEP, type StandingInjections } from './standing-injection.ts';
 
-// The installation's one MutatingAdmissionPolicy, and its binding. Both have the name of the webhook's configuration, which owns them.
+// Manages the operator's single MutatingAdmissionPolicy and the policy's binding. The webhook's configuration owns both objects, and all
+// three have the same name.
 
 interface Mutation {
   readonly patchType: string;
@@ -77,7 +78,8 @@ export async function writePolicy(
     await unlessMissing(client.delete(bindings, at, {}, signal));
   }
   if (expressions.length > 0) {
-    // Create the policy by server-side apply. RBAC can limit that to one object name, which it cannot do for `create`.
+    // Create the policy by server-side apply instead of `create`. RBAC can limit the permission for an apply to one object name, but cannot
+    // limit a `create` request in that way.
     if (!semanticEqual(expressions, before) || ownerOf(present?.metadata) !== owner.uid)
       await client.apply(
         policies,

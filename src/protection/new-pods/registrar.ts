@@ -129,8 +129,8 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Clean up the admission policy first, and the webhook's configuration last. If the operator crashes in between, the next operator finds
-  // the cluster's entries in the webhook's configuration, and finishes the cleanup. It does not look for leftovers in the policy.
+  // Clean up the admission policy first, and the webhook's configuration last. The order matters if the operator crashes in between. The
+  // next operator looks for leftovers only in the webhook's configuration, so the cluster's entries must stay there until the rest is gone.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

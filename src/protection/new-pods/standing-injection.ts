@@ -33,8 +33,8 @@ export function planStandingInjections(evidence: Evidence): StandingInjections {
   return new Map(
     wanted.flatMap(({ id }) => {
       const pod = pods.find((each) => idOf(evidence, each) === id);
-      // Keep the old expression if the workload could not be read, because its template may differ from the running
-      // pod.
+      // If the pod's workload could not be read, keep the CEL expression that the admission policy already has. An expression built from
+      // the running pod might not fit the next pod, because the workload's template may have changed.
       const isUnread = pod !== undefined && hasTemplate(pod) && !evidence.owners.has(pod);
       const expression =
         pod === undefined || operator === undefined || isUnread
@@ -80,8 +80,8 @@ function expressionFor(evidence: Evidence, discovery: PodDiscovery, pod: Pod, im
 }
 
 /**
- * A CEL condition that matches the pod which will replace `pod`. It compares the pod's name. A Deployment's pod has no name yet during
- * admission, so for such a pod it compares the name of the ReplicaSet that owns it.
+ * A CEL condition that matches the pod which will replace `pod`. Normally the condition compares the pod's name. A Deployment's pod has no
+ * name yet during admission, so there the condition compares the name of the pod's ReplicaSet.
  */
 function isSuccessorOf(pod: Pod): string {
   const { kind, name } = workloadOf(pod) ?? {};
@@ -99,9 +99,9 @@ function isSuccessorOf(pod: Pod): string {
 }
 
 /**
- * CEL conditions that hold if the new pod has the same command, data directory, volume and user as the pod for which the expression was
- * built. The pod template may change while no operator runs, and `restore` must then not refill the wrong directory, or run as the wrong
- * user.
+ * CEL conditions that hold if the new pod has the same command, data directory, volume and user as the pod for which the operator prepared
+ * `restore`. The pod template may change while no operator runs. Without these conditions, the prepared `restore` could then refill the
+ * wrong directory, or run as the wrong user.
  */
 function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: Layout, restore: Container): string[] {
   const isOfDirectory = (value = '') =>
@@ -133,8 +133,8 @@ function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: 
 }
 
 /**
- * Makes the policy read the values of the safekeeper's environment variables from the new pod, so that they do not
- * appear in the policy itself. The values may be secret keys, and more people may read the policy than the pod.
+ * Makes the admission policy copy the values of the safekeeper's environment variables from the new pod, instead of containing the values
+ * itself. The values may be secret keys, and people who may not read the pod may still be allowed to read the policy.
  */
 function withoutSecrets(restore: Container, main: Container): object {
   const own = `object.spec.containers.filter(c, c.name == ${literal(main.name)})[0]`;

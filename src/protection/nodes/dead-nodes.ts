@@ -69,8 +69,8 @@ const SURROUNDINGS_RECHECK_MS = 20_000;
 const START_TIMEOUT_MS = 5 * 60_000;
 
 /**
- * Reports nodes that are down. With `replaceVolumesAfter` it gives their safekeepers new volumes, one step in each
- * reconcile.
+ * Reports nodes that are down. With `replaceVolumesAfter`, this class also gives the safekeepers of those nodes new volumes. Each reconcile
+ * carries out one step of such a replacement.
  */
 export class DeadNodes {
   private readonly options: DeadNodesOptions;
@@ -195,9 +195,9 @@ export class DeadNodes {
   }
 
   /**
-   * Plans the step again with freshly read facts, just before it is carried out. The step is dropped unless the decision for a new volume
-   * is already stored in the status. Storing it first ensures that the webhook, and any other instance of the operator, act on the same
-   * decision.
+   * Plans the step again with freshly read facts, just before the step is carried out. The step is dropped unless the stored status already
+   * has the decision to replace the volume. The webhook and any other instance of the operator read the decision from the status, so all of
+   * them then act on the same decision.
    */
   private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
     const { client } = this.options;
@@ -309,9 +309,9 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * The decision for a new volume that the status should store after this step. A decision stays stored after the replacement has finished,
- * because the limit of one replacement an hour is counted from it. A decision that is refused before anything was deleted is removed, so
- * that it does not count toward that limit.
+ * What the status should store after this step in `internal.newDisk`, the decision to replace a safekeeper's volume. The decision stays
+ * stored after the replacement has finished, because the limit of one replacement an hour counts from the time of the decision. If the
+ * replacement is refused before anything was deleted, the decision is removed, and so does not count toward that limit.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

@@ -41,7 +41,7 @@ export interface Surroundings {
   readonly next: Pod | undefined;
   /** How many pods the safekeeper's workload wants. */
   readonly podCount?: number | undefined;
-  /** The pod's claims other than the one with the safekeeper's data, unless they are being deleted. */
+  /** The pod's claims, except the claim with the safekeeper's data and any claim that is being deleted. */
   readonly otherClaims: readonly Claim[];
   /** The nodes that the new pod may fit on. `neighbours` has the pods that run on those nodes. */
   readonly candidates: readonly Node[];
@@ -69,8 +69,9 @@ export interface DiskFacts extends Surroundings {
   /** Why the safekeeper's next pod would not be created with a working `restore`, as far as the caller can tell. */
   readonly successorProblem: string | undefined;
   /**
-   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`: that command does
-   * not wait for the node to return, and may put a majority of the safekeepers on one node if the spec accepts that.
+   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`. That command does
+   * not wait for the node to return. The command may also put a majority of the safekeepers on one node or in one zone, if
+   * `acceptedFindings` allows that.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** Set if a person gives the disk up, although timelines need it. */
@@ -195,7 +196,7 @@ async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: Ab
   return typeof status === 'object' ? 'ClusterAutoscaler' : undefined;
 }
 
-/** The pods on a node. Empty if the operator may read only one namespace; it then does not know how much of the node other pods use. */
+/** The pods on a node. Empty if the operator may not list pods in all namespaces; the node's free capacity is then unknown. */
 async function podsOn(client: Reader, { metadata }: Node, signal: AbortSignal): Promise<readonly Pod[]> {
   const selection = { fieldSelector: `spec.nodeName=${metadata.name}` };
   return (await unlessForbidden(client.list(PODS, selection, undefined, signal)))?.items ?? [];

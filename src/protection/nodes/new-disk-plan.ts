@@ -43,8 +43,8 @@ export type DiskWrite =
   | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
 
 /**
- * The minimum time between two volume replacements by the operator. Otherwise a fault that kills one node after another
- * would make it give up one disk after another.
+ * The minimum time between two volume replacements by the operator. Without this limit, a fault that kills one node after another would
+ * make the operator give up one disk after another.
  */
 const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
 /** Nodes that go down within this time of each other are assumed to have a common cause, which is usually temporary. */
@@ -62,8 +62,9 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The safekeeper would
-  // lose its disk at any later restart, so it is better to evict it now, when the budget allows that.
+  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The deletion cannot be undone, so the
+  // safekeeper would lose its disk at its next restart, whenever that comes. It is safer to evict the pod now, as soon as the
+  // PodDisruptionBudget allows the eviction.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
@@ -110,8 +111,8 @@ function decide(facts: DiskFacts): DiskStep {
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // On a cordoned node the delay counts from the start of the outage, because the kubelet has confirmed that the
-  // process has ended. Otherwise it counts from the last sign of life.
+  // On a cordoned node the delay counts from the start of the outage, because the kubelet has confirmed that the safekeeper's process has
+  // ended. On any other node the delay counts from when the operator began to find no sign that the safekeeper still runs.
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -133,7 +134,10 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
 }
 
-/** Whether the claim is bound to the old volume: it is still the old claim, or a person has bound a new one to it. */
+/**
+ * Whether the safekeeper's claim is bound to the volume that is to be replaced. Either the old claim still exists, or a person has bound a
+ * new claim to the old volume.
+ */
 export function hasOldVolume({ claim, decided }: DiskFacts): boolean {
   return decided?.volume !== undefined && claim?.spec.volumeName === decided.volume.volume;
 }
@@ -176,7 +180,7 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   );
 }
 
-/** Why the safekeeper's disk may have the last copy of some commits. Only a person can overrule that. */
+/** Why the safekeeper's disk may have the last copy of some commits. Only a person may decide to give up such a disk. */
 export function whyIndispensable(view: ClusterView, id: number): string | undefined {
   const [pod] = podsOf(view, id);
   return (pod === undefined ? whyTimelinesNeed(view, id) : objectionTo(view, pod, true)) ?? whyDiskStays(view, id);
@@ -218,12 +222,12 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
 
 /** Why the claim may not be deleted now: a condition of the decision for a new volume no longer holds. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
-  // Skip the check for a fitting node while the safekeeper has no pod.
+  // Check that some node can take the new pod. Skip this check while the safekeeper has no pod, because the new pod's spec is then unknown.
   const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
 
-/** Why the operator does not replace the volume by itself now. Undefined if a person has asked for it with `repair --new-disk`. */
+/** Why the operator does not replace the volume by itself now. Always undefined if a person runs `repair --new-disk`. */
 function whyNotAlone(facts: DiskFacts): string | undefined {
   const { view, id, operator, volume, nodes } = facts;
   if (operator === undefined) return undefined;
@@ -246,10 +250,11 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether an upgrade of the nodes is waiting for this safekeeper, whose node was drained. One drained node alone may just be in
- * maintenance, and get its pod back. But if another safekeeper's node is cordoned too, the drain of that node waits until this safekeeper
- * runs again, and after a timeout may remove the other pod despite the PodDisruptionBudget. Maintenance may also cordon two nodes, so an
- * upgrade is assumed only if there is a new node, or an autoscaler that can add one.
+ * Whether an upgrade of the nodes is waiting for this safekeeper. All of the following must hold:
+ * - This safekeeper's node was drained. That alone may be maintenance, after which the pod returns to the node.
+ * - Another safekeeper's node is cordoned too. The drain of that second node waits until this safekeeper runs again, and after a timeout
+ *   may remove the other safekeeper's pod despite the PodDisruptionBudget.
+ * - There is a new node, or an autoscaler that can add a node. This tells an upgrade from maintenance on two nodes.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -261,8 +266,8 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk, because a replaced or wiped machine has registered under its old name. False if the node
- * returned after the decision for a new volume was made; such a return cancels the decision.
+ * Whether the node is back without the disk, because a replaced or wiped machine has registered under the old node's name. False if the
+ * node returned only after it was decided to replace the volume, because the node's return cancels that decision.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

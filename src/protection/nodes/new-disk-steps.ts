@@ -12,8 +12,8 @@ export function isWrite(step: DiskStep): step is DiskWrite {
 }
 
 /**
- * Carries out a step, only on the exact object that it was planned for. Returns what it has done, or undefined if that
- * object has changed or the step must wait.
+ * Carries out one step of a volume replacement, but only if the step's Kubernetes object is unchanged since the step was planned. Returns a
+ * description of what was done. Returns undefined if the object has changed, or if the step must wait.
  */
 export async function takeStep(
   client: Pick<KubeClient, 'create' | 'delete' | 'evict' | 'mergePatch'>,
@@ -31,8 +31,8 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // The preconditions make the deletion fail if the claim was bound to a volume since it was read. That volume has not been set to
-        // `Retain`, so it could be deleted with the claim.
+        // The preconditions make the deletion fail if the claim was bound to a volume after the claim was read. The reclaim policy of that
+        // volume has not been set to `Retain`, so Kubernetes could delete the volume together with the claim.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }

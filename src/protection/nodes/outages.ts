@@ -82,8 +82,8 @@ export class Outages {
   }
 
   /**
-   * Fills in the node on which a safekeeper last ran, if the status has not stored it because the pod never got an IP address. If the pod
-   * cannot be scheduled, the node of its local volume is used.
+   * Fills in the node on which a safekeeper last ran, if the status lacks that node. The status lacks the node if the pod never got an IP
+   * address. For a pod that cannot be scheduled, the node of the pod's local volume is filled in.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
@@ -187,8 +187,8 @@ function whileDown(
 }
 
 /**
- * The outage of a safekeeper that is not serving although its node is up; undefined if there is none. The typical cause is a node that has
- * come back without its disk, perhaps without the operator ever seeing it down.
+ * The outage of a safekeeper that is not serving although its node is up; undefined if there is no such outage. The typical cause is a node
+ * that has come back without its disk. The operator may never have seen that node down.
  */
 function whileUp(
   { safekeeper, node }: Place,
@@ -210,8 +210,8 @@ function whileUp(
 }
 
 /**
- * Adds to the outage whether the safekeeper has shown a sign that it still runs. If the last search for such signs had no clear result, or
- * none has run since the operator started, the result that the status already has is kept.
+ * Adds to the outage whether the safekeeper has shown a sign that it still runs. The previous result from the status is kept in two cases:
+ * the last search for such signs was inconclusive, or no search has run since the operator started.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

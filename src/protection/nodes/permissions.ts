@@ -10,9 +10,9 @@ export const ONLY_RETAINS = [
 ].join(' && ');
 
 /**
- * The manifests with the permissions that `replaceVolumesAfter` needs, which the operator does not have by default. RBAC cannot limit a
- * patch of PersistentVolumes to one field, so an admission policy does that. The policy comes first in the list, so that it is in place
- * before the permissions are.
+ * The manifests with the permissions that `replaceVolumesAfter` needs. The operator does not have these permissions by default. RBAC cannot
+ * limit a patch of PersistentVolumes to one field, so an admission policy enforces that limit. The policy comes first in the list, so that
+ * the policy exists before the permissions are granted.
  */
 export function volumePermissions(name: string, account: Required<ObjectName>, namespace: string): Manifest[] {
   const metadata = {

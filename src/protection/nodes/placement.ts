@@ -22,7 +22,7 @@ export interface NoPlace {
 const NO_PROVISIONER = 'kubernetes.io/no-provisioner';
 const ANYWHERE: Placement = { avoidNodes: [], avoidZones: [] };
 
-/** The node that has the safekeeper's data, or else the last one that ran it. */
+/** The node that has the safekeeper's data. If the volume is not tied to a node, the node on which the safekeeper last ran. */
 export function homeOf({ view, id, volume, nodes }: DiskFacts): string | undefined {
   return nodeOfVolume(volume, nodes) ?? lastNodeOf(view, id);
 }
@@ -74,9 +74,11 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the old claim may be deleted although no node fits the new pod yet. That is allowed in two cases. Either there is an autoscaler,
- * which adds no node as long as the old claim ties the pod to the old node. Or the old node is known to be gone, so that its disk will not
- * return. It is never allowed if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node to be used.
+ * Whether the old claim may be deleted although no node fits the new pod yet. One of the following must hold:
+ * - There is an autoscaler. An autoscaler adds no node as long as the old claim ties the pod to the old node.
+ * - The old node is known to be gone, so its disk will not return.
+ *
+ * Always false if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node to be used.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -96,9 +98,9 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Keeps the new pod off the other safekeepers' nodes by a topology spread constraint instead of by node names, because Karpenter adds no
- * node for a pod whose affinity names nodes. The constraint is used only if it excludes the same nodes as the names would. It does not if
- * another safekeeper has no pod at the moment, because the constraint counts only pods.
+ * Karpenter adds no node for a pod whose affinity names nodes. So this function keeps the new pod off the other safekeepers' nodes with a
+ * topology spread constraint instead of with node names. The names stay if the constraint would not exclude the same nodes. For example,
+ * the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const { view, id, nodes } = facts;
@@ -123,8 +125,8 @@ function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
 }
 
 /**
- * Why another claim ties the pod to its node. Only the claim with the safekeeper's data is replaced, because nothing
- * would refill any other.
+ * Says which of the pod's other claims ties the pod to its node, if any does. The operator replaces only the claim with the safekeeper's
+ * data, because `restore` could not refill any other volume.
  */
 function whyTied(facts: DiskFacts): string | undefined {
   for (const claim of facts.otherClaims) {

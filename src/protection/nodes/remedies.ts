@@ -50,8 +50,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // Of the disks that could be given up, advise the first one whose pod would really be created again. An `OrderedReady` StatefulSet does
-  // not create a pod while a pod with a lower ordinal is down.
+  // If several disks could be given up, advise giving up only one: the first disk whose pod would really be created again. An
+  // `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -79,8 +79,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Advise waiting if this safekeeper's node may only be rebooting. If timelines need this disk, also wait for other
-  // rebooting nodes, because their disks may bring the missing commits back.
+  // Advise waiting if this safekeeper's node may only be rebooting. If giving up this disk could lose commits, also wait for any other
+  // safekeeper's node that may be rebooting, because the disk on that node may have those commits too.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
     const heldBy = `the node of safekeeper ${awaited} may only be rebooting, so it gets ${REBOOT_MS / 60_000} minutes to come back`;
@@ -110,8 +110,8 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
 }
 
 /**
- * Whether the outages are deadlocked: every safekeeper that is down would need a new disk, but none may get one, because the timelines need
- * the old disks. Only the return of a dead node, or a person who gives a disk up, ends that.
+ * Whether the outages are deadlocked: every safekeeper that is down would need a new disk, but none may get a new disk, because the
+ * timelines need the old disks. The deadlock ends only when a dead node returns, or when a person gives a disk up.
  */
 function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
@@ -141,8 +141,9 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
 }
 
 /**
- * Whether a safekeeper's repair has to wait for a pod that is down, because that pod has a lower ordinal in an `OrderedReady` StatefulSet.
- * This is a deadlock: the pod that is down gets a new volume only after all other safekeepers are repaired.
+ * Whether a repair is deadlocked by the order of an `OrderedReady` StatefulSet. For example, sk-1 needs a repair while sk-0 is down. sk-1
+ * cannot be restarted, because the StatefulSet would create it again only when sk-0 is ready. But sk-0 gets a new volume only after all
+ * other safekeepers are repaired.
  */
 function isRepairOutOfOrder(view: Evidence): boolean {
   return view.identities
@@ -151,8 +152,8 @@ function isRepairOutOfOrder(view: Evidence): boolean {
 }
 
 /**
- * Whether a running safekeeper has sealed replicas. While another safekeeper is down, this is a deadlock. The sealed replicas are repaired
- * only when all other safekeepers are up, and the safekeeper that is down gets a new volume only after that repair.
+ * Whether a running safekeeper has sealed replicas. If another safekeeper is down at the same time, the two wait for each other. The sealed
+ * replicas are repaired only when all other safekeepers are up. But the safekeeper that is down gets a new volume only after that repair.
  */
 function hasSeals(view: Evidence): boolean {
   return view.pods.some(
@@ -191,8 +192,9 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether the pod is probably just restarting, in the case that the operator may not read Nodes (the state `Unknown`). Without that
- * permission, the operator assumes a dead node only if the scheduler reports that the pod waits for the node that has its volume.
+ * Whether to assume that the pod is just restarting. This applies only if the operator may not read Nodes, so that the outage's state is
+ * `Unknown`. The operator then assumes a dead node only if the scheduler reports that the pod is waiting for the node with the pod's
+ * volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

@@ -15,9 +15,10 @@ const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
 /**
- * Looks for a sign that a safekeeper still runs. The operator may be cut off from that safekeeper, so it also asks the peers. The peers
- * show two signs: they receive the safekeeper's messages through the storage broker, and their `peer_horizon_lsn` advances, which happens
- * only while every member acknowledges WAL.
+ * Looks for a sign that a safekeeper still runs. The operator may be cut off from that safekeeper, so this function also asks the other
+ * safekeepers. They can show two signs:
+ * - They receive the safekeeper's messages through the storage broker.
+ * - Their `peer_horizon_lsn` advances, which happens only while every member acknowledges WAL.
  */
 export async function listenFor(
   { id, url, turn }: { readonly id: number; readonly url: string | undefined; readonly turn: number },
@@ -46,8 +47,9 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // A rising `peer_horizon_lsn` shows that this safekeeper acknowledges WAL. The exception is a value that `restore` has lowered on
-  // purpose, to test whether a compute is alive (`isProbed`). Such a value rises again without any acknowledgement from this safekeeper.
+  // A rising `peer_horizon_lsn` shows that this safekeeper acknowledges WAL, with one exception. `restore` sometimes lowers that LSN on
+  // purpose, to test whether a compute is alive; `isProbed` recognizes such a lowered LSN. A lowered LSN rises again without any
+  // acknowledgement from this safekeeper.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,
@@ -60,9 +62,9 @@ export async function listenFor(
 }
 
 /**
- * Looks for a sign of life at the safekeeper's old address. Any response counts, unless it names another safekeeper id. Even a certificate
- * error counts as a response: the request goes to an IP address, so a live safekeeper whose certificate has only its host name causes that
- * error.
+ * Looks for a sign of life at the safekeeper's old address. Any response counts, unless the response names another safekeeper id. Even a
+ * certificate error counts. The request goes to an IP address, so a live safekeeper causes that error if its certificate names only its
+ * host.
  */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);

@@ -22,7 +22,7 @@ export function hasMounted({ status }: Pod, sinceMs: number): boolean {
   );
 }
 
-/** Since when the pod waits for a node, or for its first container; NaN otherwise. */
+/** Since when the pod has been waiting to be scheduled, or for its first container to start. NaN if the pod waits for neither. */
 export function unmountedSinceMs(pod: Pod): number {
   const { metadata, status } = pod;
   const changedMs = readinessChangedAtMs(pod);

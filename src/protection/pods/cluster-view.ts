@@ -50,8 +50,9 @@ export function needsPermission({ spec: { protection }, pods }: ClusterView): bo
 }
 
 /**
- * The ids of the safekeepers that timelines depend on. Two kinds are left out: a safekeeper that was replaced or declared gone and does not
- * respond, and, in a cluster of more than three, a safekeeper that has no timelines and has lost none.
+ * The ids of the safekeepers that timelines depend on. Two kinds of safekeepers are left out:
+ * - A safekeeper that does not respond, if it has a successor or was declared gone.
+ * - A safekeeper that has no timelines and has lost none, if the cluster has more than three safekeepers.
  */
 export function neededIds(view: ClusterView): number[] {
   const { safekeepers = [] } = view.status;
@@ -101,8 +102,8 @@ export function podAfter(view: ClusterView, id: number | undefined, uid: string 
 }
 
 /**
- * Whether nothing suggests that the cluster ever had a timeline. False if a pod has neither `restore` nor a known id,
- * because that pod may be older than the SafekeeperCluster, and have had timelines.
+ * Whether the cluster is new, that is, nothing suggests that it ever had a timeline. False if some pod has neither `restore` nor a known
+ * safekeeper id. Such a pod may be older than the SafekeeperCluster, and may have had timelines.
  */
 export function isNewCluster(view: ClusterView): boolean {
   const { status, identities, pods } = view;

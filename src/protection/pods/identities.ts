@@ -19,8 +19,8 @@ import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 const REPAIR_BYTES_MAX = 512 * 1024;
 
 /**
- * Updates the *identities*, which say which pod and which claim belong to each safekeeper id. They are learned from the
- * running safekeepers. An identity is forgotten only when it has no pod, and no timeline lacks a replica.
+ * Updates the *identities*, which say which pod and which claim belong to each safekeeper id. The operator learns these facts from the
+ * running safekeepers. An identity is forgotten only when the safekeeper has no pod, and no timeline lacks a replica.
  */
 export function learnIdentities(
   before: readonly Identity[],
@@ -60,8 +60,9 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Take a pod name or claim away from a stopped safekeeper only if a running safekeeper has newly begun to use it. If the two have
-    // always shared the name or claim, both keep it, and `identify` then does not conclude an id from it.
+    // The status records the pod name and the claim of each safekeeper. Remove either from a stopped safekeeper's record only if a running
+    // safekeeper has newly begun to use the same name or claim. If the two safekeepers have always shared a name or claim, both records
+    // keep it, and `identify` does not use it to derive an id.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -97,8 +98,9 @@ function bytesOf(value: object): number {
 }
 
 /**
- * If a person has written the safekeeper's id into the pod's annotation, stores in the status which pod and claim belong to that id,
- * because the next pod will lack the annotation. Nobody knows what is on that disk, so the safekeeper is assumed to have had timelines.
+ * A person can write a safekeeper's id into an annotation of its pod. The next pod will lack that annotation, so this function copies the
+ * pod's name and claim into the safekeeper's entry in the status. Nobody knows what is on the pod's disk, so the safekeeper is assumed to
+ * have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;
@@ -106,9 +108,9 @@ function withStated(identity: Identity, pod: Pod | undefined): Identity {
 }
 
 /**
- * Removes outdated entries from `acceptedLosses`, where each entry is a person's consent to a loss of commits on one timeline. An entry is
- * outdated when the operator is no longer carrying it out. If it stayed, a pod that starts much later could take it as consent to a new
- * loss.
+ * Removes outdated entries from `acceptedLosses`. Each entry is a person's consent to a loss of commits on one timeline. An entry is
+ * outdated once the operator no longer acts on that consent. If the entry stayed, `restore` in a pod that starts much later could mistake
+ * the entry for consent to a new loss.
  */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
@@ -172,8 +174,8 @@ export function identify(pod: Pod, identities: readonly Identity[]): number | un
 }
 
 /**
- * The data directory or the user (as `key` says) that the pod's safekeeper had when it last ran. If that is not known, as for a new
- * safekeeper, it returns the value of the other safekeepers, provided that they all have the same.
+ * The data directory or the user (as `key` says) that the pod's safekeeper had when it last ran. If that value is unknown, as for a new
+ * safekeeper, the other safekeepers' value is returned, provided that they all have the same value.
  */
 export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
   const id = identify(pod, identities);

@@ -124,8 +124,8 @@ function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
 }
 
 /**
- * Finds the safekeeper's container, data directory and volume. `reported` is the data directory that a running
- * safekeeper has named.
+ * Finds the safekeeper's container, data directory and volume. `reported` is the data directory according to the running safekeeper's HTTP
+ * API.
  */
 export function readLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
   return layouts(pod, reported);

@@ -18,12 +18,12 @@ export type SecurityContext = AsJson<V1SecurityContext>;
 export type Volume = AsJson<V1Volume>;
 export type VolumeMount = AsJson<V1VolumeMount>;
 
-/** Since when the pod has been ready, or not; NaN when the kubelet has not said. */
+/** The time at which the pod's condition `Ready` last changed; NaN if the kubelet has not reported that time. */
 export function readinessChangedAtMs({ status }: Pod): number {
   return Date.parse(status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '');
 }
 
-/** The id that a person has written on the pod. */
+/** The safekeeper id that a person has written into the pod's annotation, if any. */
 export function statedId({ metadata }: Pod): number | undefined {
   const value = metadata.annotations?.[podMarks.id] ?? '';
   return /^\d{1,15}$/.test(value) ? Number(value) : undefined;

@@ -19,9 +19,9 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the first ConfigMap, and a
- * pod must never wait for the operator to create a ConfigMap. They are listed before the roster, because the later source wins if two
- * sources have the same key. Otherwise anybody who can write a ConfigMap could replace the roster.
+ * The ledger's ConfigMaps, as sources of a projected volume. The ConfigMaps are optional, because a small cluster has only the first of
+ * them, and a pod must never wait for the operator to create a ConfigMap. The volume lists the roster after these sources, because the
+ * later source wins if two sources have the same key. In the opposite order, anybody who can write a ConfigMap could replace the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -111,9 +111,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * Chooses the user of `restore`, so that the safekeeper can write the restored files. If neither the pod's spec nor the
- * kubelet names the safekeeper's user, the container starts as root, if that is allowed, and switches to the owner of
- * the volume's files.
+ * Chooses the user that `restore` runs as, so that the safekeeper can write the restored files. Normally the pod's spec or the kubelet
+ * names the safekeeper's user. If neither does, `restore` starts as root, and switches to the owner of the volume's files. Where the
+ * security context rules that out, `restore` runs as the user of Neon's image.
  */
 function securityContextOf(
   { spec }: Pod,
@@ -138,7 +138,7 @@ function additionsOf({ container, volume, imagePullSecrets }: Injection) {
   );
 }
 
-/** JSON Patch for a pod, or below `root` for a pod template. */
+/** The JSON Patch that adds `restore` to a pod. To patch a workload instead, pass the path of its pod template as `root`. */
 export function injectionPatch(spec: Pod['spec'], injection: Injection, root = ''): object[] {
   return additionsOf(injection).flatMap(([list, added]): object[] =>
     spec[list] === undefined

@@ -24,8 +24,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // If fewer than three safekeepers are known to have had timelines, some members may be unknown: the operator may have
-  // been installed after a loss.
+  // If fewer than three safekeepers are known to have had timelines, the timelines may have members that the operator has never seen. That
+  // can happen if the operator was installed after a safekeeper was lost.
   const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)

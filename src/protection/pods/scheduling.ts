@@ -86,8 +86,8 @@ function isRepelled(pod: Pod, node: Node, around: Neighbourhood): boolean {
 }
 
 /**
- * Whether a topology spread constraint forbids the node. A node that is down still counts as a domain without pods, so
- * the other nodes may already be at the allowed skew.
+ * Whether a topology spread constraint keeps the pod off the node. The scheduler counts a node that is down as a topology domain with zero
+ * pods. So even a second pod on a healthy node can exceed `maxSkew`.
  */
 function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
   return (pod.spec.topologySpreadConstraints ?? []).some((constraint) => {

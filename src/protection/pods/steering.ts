@@ -10,8 +10,8 @@ import type { Pod } from './pod.ts';
 // ignored it once, the local volume would tie the pod to the wrong node for good.
 
 /**
- * How long the decision that `repair --new-disk` writes into the cluster's annotation stays in force. It needs a time limit, because the
- * command exits without waiting for the new pod. The decision stays in force beyond this time while the new pod is not scheduled.
+ * `repair --new-disk` records in an annotation of the cluster that a volume is being replaced. The command exits without waiting for the
+ * new pod, so the record has to expire by itself. The record expires after this time, but not while the new pod is still unscheduled.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
@@ -21,7 +21,7 @@ const ORDER_LIFETIME_MS = 10 * 60_000;
  */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
-/** The decisions for new disks, by the operator or a person, that may still have steps left. */
+/** The volume replacements that may still have steps left, whether the operator or a person has started them. */
 export function disksUnderWay(view: ClusterView, nowMs: number): NewDisk[] {
   const own = view.status.internal?.newDisk;
   const isOverruled = ordersIn(view.orderedDisk).some(
@@ -66,8 +66,9 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
 }
 
 /**
- * The decisions for a new volume that apply to this pod. Another safekeeper's pod may have been created since a decision was made, so the
- * nodes of such pods are added to the decision's `avoidNodes`.
+ * The volume replacements under way that concern one of this pod's claims. Each replacement lists in `avoidNodes` the nodes that other
+ * safekeepers were on when the replacement was decided. If another safekeeper has got a new pod since then, this function adds that pod's
+ * node to the list.
  */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {

@@ -23,7 +23,10 @@ const FLAG = '--remote-storage';
 const MENTION = /--remote-storage(?![\w-])/g;
 /** Matches the flag's value in a script: a TOML table, or a variable that holds one. */
 const IN_SCRIPT = /^--remote-storage(?:=|[\s\\]+)(["']?)(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
-/** Matches a start script that sets AWS credentials itself. They are then not in the pod's spec, so `restore` cannot be given them. */
+/**
+ * Matches a start script that sets AWS credentials itself. Such credentials are not in the container's `env`, so the operator cannot copy
+ * them to `restore`.
+ */
 const OWN_CREDENTIALS = /\bAWS_\w*(ACCESS_KEY|PROFILE|ENDPOINT|ROLE|_FILE)\w*=/;
 const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
@@ -59,7 +62,8 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
 }
 
 /**
- * Whether the pod's `restore` can read the safekeeper's remote storage. Undefined if it cannot, and a new pod's `restore` could not either.
+ * Describes the access that the pod's `restore` has to the safekeeper's remote storage. Undefined if `restore` has no access now, and would
+ * have none in a new pod either.
  */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
@@ -72,17 +76,17 @@ export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
 }
 
 /**
- * Whether the pod's `restore` container is configured with the remote storage that its safekeeper uses. A pod template
- * may still have an earlier setting.
+ * Whether the pod's `restore` container is configured with the remote storage that the safekeeper uses. The two can differ if `restore` is
+ * written into the pod template, and was not updated when the safekeeper's setting changed.
  */
 export function hasStorageAccess(pod: Pod): boolean {
   const tableIn = (env: readonly Variable[] = []) => env.findLast(({ name }) => name === STORAGE_VARIABLE);
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the pod's spec does not show the value of `--remote-storage`, a person must have configured `restore`, so trust that setting. Do not
-  // trust it if the safekeeper's start script has several values for the flag. Release 0.2.0 of the operator gave `restore` the first of
-  // those values, which may be the wrong one.
+  // If the pod's spec does not show the safekeeper's `--remote-storage`, assume that a person has configured `restore` correctly. The
+  // exception is a start script with several values for that flag. Release 0.2.0 of the operator gave `restore` the first of those values,
+  // which may be the wrong value.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
@@ -182,8 +186,8 @@ function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<
 }
 
 /**
- * Read-only copies of the mounts that contain these paths. Mounts with `subPathExpr` are left out, because they refer to the safekeeper's
- * variables, which the `restore` container does not have under the same names.
+ * Read-only copies of the mounts that contain these paths. Mounts with `subPathExpr` are left out. That field refers to the safekeeper's
+ * environment variables, and the `restore` container does not have those variables under the same names.
  */
 function mountsOf(container: Container, paths: readonly string[]): VolumeMount[] {
   return [...new Set(paths.flatMap((path) => mountOf(container, path) ?? []))]
@@ -195,10 +199,12 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether `restore` may look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template describes. An
- * old revision of `restore` does not check that this WAL continues the pageserver's WAL, and the pageserver would read it before the
- * operator could intervene. So `next` must be known to have a recent `restore` before the restart. So must `pod`, because a StatefulSet may
- * create a pod again from its old template.
+ * Whether `restore` may be told to look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template
+ * describes.
+ *
+ * An old revision of `restore` does not check that the WAL in remote storage continues the pageserver's WAL. The pageserver would then read
+ * unchecked WAL before the operator could intervene. So both `next` and `pod` must be known to have a recent `restore`. `pod` matters
+ * because a StatefulSet may create a pod again from the old template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

@@ -6,8 +6,8 @@ import { unlessMissing } from '../api-calls.ts';
 import { hasTemplate, isReady, ordinalOf, type Pod, workloadOf } from './pod.ts';
 
 /**
- * A StatefulSet, a Deployment or a ReplicaSet. The type has the fields of all three, and an object only those of its
- * kind.
+ * A StatefulSet, a Deployment or a ReplicaSet. The type combines the fields of all three kinds, although a real object has only the fields
+ * of its own kind.
  */
 export type Workload = KubeObject & {
   readonly spec: Partial<AsJson<V1StatefulSetSpec & V1DeploymentSpec>> & { readonly template: Pick<Pod, 'spec'> };
@@ -31,7 +31,7 @@ export function comesAfter(slot: string | undefined, pod: Pod, workload: Workloa
   return set === workload.metadata.name && Number(ordinal) > ordinalOf(pod);
 }
 
-/** The pod for which an `OrderedReady` StatefulSet would wait before it creates this one again. */
+/** The name of a pod that is not ready, and for which an `OrderedReady` StatefulSet would wait before it creates `pod` again. */
 export function awaitedBefore(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): string | undefined {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return undefined;
   const earlier = pods.filter(

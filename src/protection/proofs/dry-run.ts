@@ -10,8 +10,8 @@ import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 /** What the API server would do with a request to create a pod, as a dry run has shown. */
 export type Admission =
   /**
-   * The pod would be admitted. `pod` is the pod as the API server has returned it. It is undefined if a full quota refused the dry run, but
-   * the new pod will fit once the old pod is gone.
+   * The pod would be admitted. `pod` is the pod as the API server has returned it. `pod` is undefined if the dry run itself was refused for
+   * a reason that will not apply to the real pod, such as a full quota that has room again once the old pod is gone.
    */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /**
@@ -41,8 +41,9 @@ export function dryRunName(pod: string): string {
 }
 
 /**
- * Sends the pod through all admission policies and webhooks, and stores nothing. A full quota does not count as a
- * refusal if the pod would fit in place of any one of `replaced`. Throws only if the signal is aborted.
+ * Sends the pod through all admission policies and webhooks, and stores nothing. `replaced` lists the existing pods that the new pod might
+ * replace. A full quota does not count as a refusal if the new pod would fit whichever of those pods it replaces. Throws only if the signal
+ * is aborted.
  */
 export async function dryRun(
   client: Client,

@@ -22,7 +22,7 @@ export async function neededPullSecrets(
   return needed;
 }
 
-/** A pull secret that the operator's image needs, and for which the pod has no equivalent; otherwise undefined. */
+/** The name of a pull secret that the operator's image needs. Undefined if the image needs none, or if the pod has an equivalent secret. */
 export async function findMissingPullSecret(
   client: Client,
   operator: OperatorImage,

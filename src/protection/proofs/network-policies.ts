@@ -39,8 +39,9 @@ export interface Party {
 const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 
 /**
- * The NetworkPolicies that block the connection between `pod` and `party`; empty if any policy allows it. If a policy gives a port by name,
- * the name is looked up in `pod`, on the assumption that all safekeepers name their ports alike.
+ * The NetworkPolicies that block the connection between `pod` and `party`, the pod at the other end. Empty if any policy allows the
+ * connection. If a policy gives a port by name, the name is looked up in `pod`, on the assumption that all safekeepers name their ports
+ * alike.
  */
 export function blockingPolicies(
   policies: readonly NetworkPolicy[],
@@ -70,8 +71,8 @@ export function blockingPolicies(
 }
 
 /**
- * The NetworkPolicies that may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, only those that
- * certainly do.
+ * The NetworkPolicies that may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, the result has only the policies that
+ * certainly block a connection.
  */
 export function blockingPeers(
   policies: readonly NetworkPolicy[],

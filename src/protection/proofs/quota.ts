@@ -17,8 +17,8 @@ const QUOTAS: ResourceType<Quota> = { ...CORE, plural: 'resourcequotas', kind: '
 const LIMIT_RANGES: ResourceType<LimitRange> = { ...CORE, plural: 'limitranges', kind: 'LimitRange' };
 
 /**
- * Finds any quota that `next` would exceed if it replaced one of `replaced`. All quotas have to be checked, because the
- * API server's refusal names only the first one that is full.
+ * Finds a quota that the new pod `next` would exceed, even after one of the pods in `replaced` has made room. All quotas have to be
+ * checked, because the API server's refusal names only the first quota that is full.
  */
 export async function findFullQuota(
   client: Pick<KubeClient, 'list'>,
@@ -48,7 +48,7 @@ function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
 
 /**
  * Whether the ResourceQuota's scopes include the pod. The pod is assumed to have no `activeDeadlineSeconds`, and no affinity to pods in
- * other namespaces. A scope that is meant for PersistentVolumeClaims never includes it.
+ * other namespaces. A scope that is meant for PersistentVolumeClaims never includes a pod.
  */
 function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));

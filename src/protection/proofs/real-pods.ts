@@ -6,7 +6,10 @@ import { findRestore } from '../pods/layout.ts';
 import { NO_POLICIES } from './asker.ts';
 import type { Rehearsal } from './rehearsals.ts';
 
-/** Tracks with which message the API server refuses the dry runs of new pods, and since when. Undefined if it does not refuse them. */
+/**
+ * Tracks since when the API server has been refusing the dry runs of new pods, and with which message. Undefined if the dry runs are not
+ * refused.
+ */
 export function followRefusal(
   before: RefusedDryRun | undefined,
   rehearsals: readonly Rehearsal[] | undefined,
@@ -22,8 +25,8 @@ export function followRefusal(
 }
 
 /**
- * Ignores a refused dry run if a real pod was admitted since dry runs began to be refused. That shows that the refusal
- * does not apply to real pods.
+ * Ignores the refusal of a dry run if the API server has admitted a real pod since the refusals began. The admitted pod shows that the
+ * refusal does not apply to real pods.
  */
 export function overruleByRealPods(
   { pods }: ClusterView,
@@ -43,8 +46,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The message with which the dry run was refused, without the pod's name. Undefined if it was not refused. Also undefined if the cause is a
- * webhook that is down or a full quota, because such a refusal certainly applies to real pods too.
+ * The message with which the dry run was refused, without the pod's name. Only refusals that might not apply to real pods are returned. So
+ * the result is undefined if the cause is an unreachable webhook or a full quota, and also if the dry run was not refused.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

@@ -68,7 +68,7 @@ export function rehearsalOf(
   return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
 }
 
-/** The operator's image as new pods would get it. Somebody else's webhook may change it to point at a mirror. */
+/** The name of the operator's image as new pods would get it. Somebody else's webhook may rewrite that name to point at a mirror. */
 export function admittedImage(rehearsals: readonly Rehearsal[], image: string): string {
   const admitted = rehearsals.flatMap(({ restore, admission }) =>
     restore === 'Webhook' && admission?.kind === 'Admitted' ? (admission.pod ?? []) : [],
@@ -113,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The existing pods that `next` could replace, which would free their share of a ResourceQuota. Empty while a safekeeper's pod is missing,
- * because `next` must then fit into the quota in addition to all existing pods.
+ * The existing pods that the new pod `next` could replace. A replaced pod frees its share of a ResourceQuota for `next`. Empty while a
+ * safekeeper's pod is missing, because `next` must then fit into the quota in addition to all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
@@ -155,8 +155,9 @@ export class Rehearsals {
    */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // While a safekeeper's pod is missing, keep the results of earlier dry runs. Dry runs are derived from existing pods, so if the API
-    // server refuses a workload's only pod, the finding about that refusal would otherwise vanish.
+    // While a safekeeper's pod is missing, keep the results of earlier dry runs. The operator plans dry runs only for workloads that have a
+    // pod. If the API server refuses to create a workload's only pod, no new dry run is planned, and only the earlier result can report the
+    // refusal.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);

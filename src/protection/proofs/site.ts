@@ -17,8 +17,8 @@ export interface Site {
   /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
   /**
-   * All nodes. They are read only if the new pod would not fit on its current node, and only if one page of the API's
-   * list holds them all.
+   * All nodes of the Kubernetes cluster. The nodes are read only if the new pod would not fit on the old pod's node. Also undefined if the
+   * list is longer than one page of the API server's response.
    */
   readonly allNodes?: readonly Node[] | undefined;
   /** The new pod's claims, by name. */

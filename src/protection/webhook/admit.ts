@@ -35,9 +35,9 @@ export const BY_POLICY = 'Policy';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /**
- * Replaces the WAL positions from the status by the newer ones in the operator's memory. The webhook builds a new pod's roster from the
- * result. The status alone may be too old for that, because its positions are updated only once the operator has noticed that the old pod
- * is gone.
+ * Replaces the WAL positions from the status with the newer positions in the operator's memory. The webhook builds a new pod's roster from
+ * the result. The positions in the status may be too old for the roster, because the operator updates them only after it has noticed that
+ * the old pod is gone.
  */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
@@ -93,8 +93,8 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
     ...steering,
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : { patch: steering };
-  // Never leave `restore` out of a pod with a new volume. On an empty disk, it is better that the safekeeper does not
-  // start than that it starts without `restore`.
+  // Never leave `restore` out of a pod with a new volume. A safekeeper that starts on an empty disk without `restore` is more dangerous
+  // than a safekeeper that does not start.
   const withheld = order === 'Inject' || newDisks.length > 0 ? undefined : view.status.protection?.withheld;
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {

@@ -102,7 +102,7 @@ async function answerCreation(
   };
 }
 
-/** Answers an eviction. It refuses with 429, as a PodDisruptionBudget does, so that a drain tries again. */
+/** Answers the review of an eviction. A refusal has the code 429, like a PodDisruptionBudget's refusal, so that a drain tries again. */
 async function answerEviction(
   { client, clock, log }: HandlerOptions,
   at: ObjectName,

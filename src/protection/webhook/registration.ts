@@ -42,7 +42,7 @@ type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
 export interface WebhookEntries {
   readonly inject?: Injection | undefined;
   readonly evict?: boolean;
-  /** The eviction of these pods must go through the webhook. It fails while the webhook is down. */
+  /** The eviction of these pods must go through the webhook. While the webhook is down, the API server refuses to evict them. */
   readonly heldPods?: readonly string[];
 }
 export type Route = 'inject' | 'evict';
@@ -73,9 +73,9 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Adds or removes one cluster's entries in the webhook's configuration. The entries match only that cluster's pods, so
- * that no other pod depends on the webhook. The configuration belongs to the installation, and is deleted with the
- * operator's namespace, so uninstalling removes all entries.
+ * Adds or removes one cluster's entries in the webhook's configuration. The entries are limited to that cluster's pods, so that no other
+ * pod depends on the webhook. All clusters share the configuration. Kubernetes deletes the configuration together with the operator's
+ * namespace, so uninstalling the operator removes all entries.
  */
 export async function register(
   client: Client,
@@ -103,7 +103,7 @@ export async function register(
 
 /**
  * Sets the owner of the webhook's configuration, unless another program has already set an owner. Kubernetes deletes an object only when
- * all its owners are gone, so a second owner would keep the configuration from being deleted with the first.
+ * all its owners are gone. So if we added a second owner, deleting the other program's owner would no longer delete the configuration.
  */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
@@ -180,7 +180,10 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
   };
 }
 
-/** An eviction does not carry its pod's labels, so the webhook gets all evictions of the namespace. */
+/**
+ * The webhook entry for evictions. An Eviction object does not carry its pod's labels, so the entry cannot select the cluster's pods, and
+ * the webhook gets all evictions of the namespace.
+ */
 function evictionEntry(endpoint: WebhookEndpoint, cluster: ClusterName) {
   return {
     ...entryFor(endpoint, 'evict', cluster, 'pods/eviction'),

@@ -24,8 +24,8 @@ export interface WebhookOptions {
 
 const RELOAD_MS = 10_000;
 /**
- * Keep serving for this long after the stop signal, because Kubernetes is still removing the pod from the Service. If a
- * call failed, the new safekeeper pod would get no `restore`.
+ * Keep serving for this long after the stop signal, because Kubernetes needs a moment to remove the operator's pod from the Service. If a
+ * call to the webhook failed in that moment, a new safekeeper pod could be created without `restore`.
  */
 const LINGER_MS = 5_000;
 const CLOSE_GRACE_MS = 2_000;
@@ -54,7 +54,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     this.running = this.run(this.stop.signal);
   }
 
-  /** Whether the server's first attempt to start is still under way, so that no request should be sent here. */
+  /** Whether the server's first attempt to start is still under way. Until that attempt ends, this pod should get no webhook requests. */
   get isStarting(): boolean {
     return this.server === undefined && this.problem === undefined;
   }
