@@ -39,8 +39,11 @@ export type Log = Pick<
 
 export interface Relation {
   /**
-   * `Extension`: the log has all of the history. `Prefix`: the log has only the beginning of the history. Different WAL may follow, if it
-   * was never committed and is of an older term, so that it cannot win an election. `Other`: the log contradicts the history.
+   * How the log relates to the history:
+   * - `Extension`: the log has all of the history.
+   * - `Prefix`: the log has only the beginning of the history. The log may go on with different WAL, but only with uncommitted WAL of an
+   *   older term, which cannot win an election.
+   * - `Other`: the log contradicts the history.
    */
   readonly kind: 'Prefix' | 'Extension' | 'Other';
   /** The log has the same WAL records as the history up to this LSN. */
@@ -79,8 +82,8 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * The LSN at which two logs diverge, both with committed WAL after it. `own` and `other` describe the two logs: `term` wrote the log's
- * first record after that LSN, and `lsn` is where the log's commits end.
+ * A point at which two logs diverge. Both logs have committed WAL after that point, `lsn`. `own` and `other` each describe one log:
+ * `own.term` wrote the log's first record after the fork, and `own.lsn` is where the log's commits end. The same goes for `other`.
  */
 export interface Fork {
   readonly lsn: Lsn;
@@ -110,9 +113,9 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Where two logs diverge, judged by their complete term histories. A difference counts only if {@link forkFrom} finds it whichever log is
- * taken as the history. A replica that was rebuilt from remote storage lacks its earlier terms, and may seem to differ in one direction
- * only.
+ * Where two logs diverge, judged by their complete term histories. The logs are compared in both directions with {@link forkFrom}, and a
+ * fork counts only if both comparisons find one. The reason is that a replica which was rebuilt from remote storage lacks its earlier
+ * terms, and so may seem to differ in one direction only.
  */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const differing = own.fingerprints?.find((each) => continuityOf(each, other.fingerprints) === 'No');
@@ -198,8 +201,8 @@ function beginOf({ termHistory }: Log): Lsn {
 
 /**
  * The log's term history, corrected for a replica that the command `snapshot` has rebuilt from remote storage. Remote storage has no term
- * history, so `snapshot` attributes all WAL to the last term that wrote any of it. If the log looks like that, and a fence has raised its
- * term since, its earlier terms are taken from `history`.
+ * history, so `snapshot` attributes all WAL to the last term that wrote any of it. A log is taken for such a replica if its term history
+ * begins with the last term of `history` or a later term, and a fence followed. The terms of the rebuilt WAL are then taken from `history`.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -210,9 +213,9 @@ function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory
 }
 
 /**
- * Detects two computes that wrote different bytes in the same term, and returns that term. That is the case if the
- * terms of the log and the history agree up to `sharedLsn`, but the log does not match the history's fingerprint. A
- * digest does not say where they diverge, so the start of that term is assumed.
+ * Detects two computes that wrote different bytes in the same term, and returns that term. The sign is that the log and the history have
+ * the same terms up to `sharedLsn`, but the log does not match the history's fingerprint. A fingerprint does not say where the bytes begin
+ * to differ, so the start of the term is assumed.
  */
 function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, sharedLsn: Lsn): TermLsn | undefined {
   if (fingerprint === undefined || fingerprint.lsn > sharedLsn) return undefined;
@@ -232,8 +235,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // `terms` does not say which terms wrote the WAL before its first entry, only that they are older than that entry's term. So in that
-  // range the logs are known to differ only if `own` has a term that is not older.
+  // `terms` does not say which terms wrote the WAL before its first entry, only that they are older than `first.term`. So before
+  // `first.lsn`, the logs are known to differ only if `own` has `first.term` or a later term there.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

@@ -46,7 +46,7 @@ export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): bool
   );
 }
 
-/** Whether the pageserver's last commit is also in this log, at `position` or later. */
+/** Whether this log contains the pageserver's last commit, and that commit lies at `position` or later. */
 export function hasTakenCommit({ sharedCommit }: Log, position: Lsn, ingested: Ingested | undefined): boolean {
   return (
     sharedCommit?.continuity === 'Yes' && sharedCommit.askedLsn === ingested?.lowestLsn && sharedCommit.lsn >= position

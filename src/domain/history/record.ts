@@ -22,8 +22,8 @@ import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
   /**
-   * The LSN that every member knew to be committed, the last time that all members had the timeline. 0 until that was
-   * seen.
+   * The LSN that every member knew to be committed, as of the last time that all members had the timeline. 0 until the operator has seen
+   * the timeline on all members.
    */
   readonly commitLsn: Lsn;
   /**
@@ -41,8 +41,9 @@ export interface Baseline extends History {
    */
   readonly replacedBytes?: bigint | undefined;
   /**
-   * The LSN of the last known commit of an earlier history, which today's history has replaced. Remote storage may still have segments of
-   * that earlier history. Cleared once today's history has filled the segment with that LSN, whose upload overwrites the old one.
+   * The LSN of the last known commit of an earlier history, which the current history has replaced. Remote storage may still have segments
+   * of the earlier history. The field is cleared once the current history has filled the segment that contains this LSN, because uploading
+   * that segment overwrites the last of the old segments.
    */
   readonly replacedEndLsn?: Lsn | undefined;
   /**
@@ -56,8 +57,8 @@ export interface Baseline extends History {
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
-   * The term of the compute that kept running through the last rescue, and has sent its WAL to the new replicas again. An old replica
-   * whose last WAL is of this term has the same bytes, so it does not count as another history.
+   * The term of a compute that kept running through the last rescue, and has sent its WAL again to the new replicas. An old replica whose
+   * last WAL is from this term has the same bytes as the new replicas, so the old replica does not count as another history.
    */
   readonly resumedTerm?: Term | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
@@ -109,8 +110,8 @@ export function followPageserver(
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
-  // The new log may end even before the baseline's start LSN. The WAL between the two then counts as replaced too, except for the part that
-  // the pageserver still has.
+  // The new log may end before the baseline even starts. The WAL from the log's end to the baseline's start then counts as replaced too,
+  // except for the part that the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
@@ -118,10 +119,11 @@ export function followPageserver(
 }
 
 /**
- * Whether `log` contradicts the baseline and can be ignored, because the pageserver follows the baseline. The proof is a replica that
- * agrees with the baseline and has the pageserver's last commit, after the LSN at which `log` diverges. `log` can have that commit too,
- * if a compute was elected again on an old disk and has sent its WAL a second time. Then the log with the later term wins, because the
- * compute can go on only in that term.
+ * Whether `log` contradicts the baseline but can be ignored, because the pageserver follows the baseline. The proof is another replica that
+ * agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log` diverges.
+ *
+ * `log` may contain the same commit, if a compute was elected again on an old disk and has sent its WAL a second time. In that case `log`
+ * is ignored only if its last term is not later than the other replica's, because the compute can go on only in the later term.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -134,9 +136,9 @@ function isSuperseded(
 }
 
 /**
- * Notes in the baseline that commits were lost before the operator first saw the timeline. A compute may have begun the timeline again on
- * empty replicas by then, and only an old disk still has the lost commits. Without this note, that disk would be repaired as if it merely
- * lagged.
+ * Notes in the baseline that commits were lost before the operator first saw the timeline. By that time, a compute may already have begun
+ * the timeline again on empty replicas, so that only an old disk still has the lost commits. Without the note, the operator would repair
+ * the old disk's replica as if it merely lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -151,10 +153,10 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
 }
 
 /**
- * Extends the baseline to the pageserver's position when all replicas are behind it. That needs the terms of the missing WAL, which a
- * compute that has been running since before the loss provides: it writes its term history into every replica that it reaches. Such a
- * compute is recognized by its term, which begins after the end of all replicas. The term of a compute that was started after the loss
- * would begin within the replicas' WAL.
+ * Extends the baseline to the pageserver's position when all replicas are behind the pageserver. For that, the operator has to know which
+ * terms wrote the missing WAL. A compute that has been running since before the loss provides these terms, by writing its term history into
+ * every replica that it reaches. The term of such a compute begins after the end of every replica's WAL. The term of a compute that was
+ * started after the loss would begin within the replicas' WAL.
  */
 export function extendByCompute(
   known: Baseline | undefined,
@@ -225,8 +227,8 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // A person may have given up WAL. That makes remote storage untrustworthy only if this WAL includes the end of a segment, because only
-  // whole segments are uploaded. Distrusting remote storage without need would keep a later rescue from using the WAL there.
+  // WAL that a person has given up makes remote storage untrustworthy only if that WAL includes the end of a segment, because a segment is
+  // uploaded as a whole only once it is full. Distrusting remote storage without need would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||

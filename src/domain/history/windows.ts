@@ -51,8 +51,8 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that was unreachable may have commits of another history, but end before the range of the baseline's fingerprint. To find
-  // that out, the WAL before that replica's own last commit is hashed too.
+  // A replica that was unreachable may have commits of another history. The baseline's fingerprint does not reveal them if the replica ends
+  // before the fingerprint's range. So also hash the WAL just before that replica's own last commit.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
@@ -81,10 +81,11 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether a replica whose WAL differs from its peers' is damaged, and does not have a second history. This test is used when the
- * checksums of its WAL records cannot be read. The replica counts as damaged if two other replicas agree with each other, and it already
- * had commits of the same term at an earlier read. A second history within one term could only arise if a majority had forgotten their
- * votes.
+ * Whether a replica whose WAL differs from its peers' WAL is damaged, rather than having a second history. This test is used when the
+ * checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
+ * - At least two other replicas agree with each other.
+ * - At an earlier read, the replica already had commits of the term that wrote the differing WAL. A second history within one term could
+ *   only arise if a majority had forgotten their votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -110,7 +111,9 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
     : before.flushLsn !== status.flushLsn;
 }
 
-/** Whether the last read of the replica showed it not hollow, and already with commits of the term that wrote the WAL at `position`. */
+/**
+ * Whether, at the operator's last read, the replica was not hollow and already had commits of the term that wrote the WAL at `position`.
+ */
 function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
   const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];
   if (before === undefined || before.isHollow === true || writer === undefined) return false;

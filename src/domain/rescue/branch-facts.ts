@@ -103,10 +103,11 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The LSN at which a replica's log diverges from the baseline, if the pageserver may have read that log without the operator noticing. That
- * is assumed in two cases. In the first, the pageserver's position lies between the log's commit position and the log's end. In the second,
- * the pageserver has restarted since the baseline was read, and is ahead of a log whose term is later than the baseline's. Such a log may
- * have been longer before its disk was rolled back.
+ * The LSN at which a replica's log diverges from the baseline, if the pageserver may have read that log without the operator noticing. The
+ * pageserver may have read the log in either of two cases:
+ * - The pageserver's position lies between the log's commit position and the log's end.
+ * - The pageserver is ahead of the log, but the log may have been longer before its disk was rolled back. This case requires that the log's
+ *   term is later than the baseline's, and that the pageserver has restarted since the baseline was read.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -122,9 +123,10 @@ export function forkOfPageserver(
 }
 
 /**
- * Looks for a term that is newer than the baseline `before`, and begins before WAL that is known to have existed (`owedLsn`). Returns the
- * LSN at which the first such term begins. Its compute may have been elected on outdated disks, and have replaced that WAL. This matters
- * only if the pageserver has restarted since `before` was read, because it then accepts the old WAL and the new WAL alike.
+ * The LSN at which a compute may have begun to overwrite WAL that is known to have existed up to `owedLsn`. This is the start of the first
+ * term in `after` that is newer than the baseline `before` and begins before `owedLsn`. The compute of that term may have been elected on
+ * outdated disks. Undefined unless the pageserver has restarted since `before` was read, because only a restarted pageserver would accept
+ * the new WAL in place of the old.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;
@@ -146,7 +148,7 @@ export function withMissingBranchPoint(
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
   // If a compute is streaming, count the missing WAL as replaced instead of extending the baseline. The baseline already has that compute's
-  // term, so the WAL that the compute writes next would otherwise be mistaken for the missing WAL.
+  // term. With an extended baseline, the compute's next WAL would therefore be mistaken for the missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

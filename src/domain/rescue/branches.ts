@@ -26,7 +26,8 @@ export interface BranchLink {
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
   /**
-   * The id of the rescue that gave up the branch point, if any timeline's `BranchFacts` list this branch or its ancestor as lost.
+   * Set if the `BranchFacts` of any timeline list this branch or its ancestor as lost. It is the id of the rescue that gave up the WAL at
+   * the branch point.
    */
   readonly lostWith: string | undefined;
 }
@@ -44,9 +45,10 @@ export interface Ancestry {
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Says why a branch cannot go on; undefined if no ancestor lacks WAL that the branch needs. `storedWith` is set if the branch is already
- * stored as lost, and is the id of the ancestor's rescue that caused the loss. Such a branch stays lost even after the ancestor's
- * SafekeeperTimeline is deleted. It stops being lost only if that rescue takes it off its list of lost branches.
+ * Says why a branch cannot go on; undefined if the ancestors have all WAL that the branch needs.
+ *
+ * `storedWith` is set if the branch is already stored as lost. It is the id of the ancestor's rescue that caused the loss. The branch then
+ * stays lost, even after the ancestor's SafekeeperTimeline is deleted, unless that rescue no longer lists the branch as lost.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>
@@ -76,8 +78,8 @@ export function lostBranchesAfter(
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
-  // A branch that begins after `keptLsn` is lost, with one exception. If the plan does not list the branch, and the pageserver has WAL up
-  // to its branch point, the branch was created from WAL that was written after the loss.
+  // A branch that begins after `keptLsn` is lost, unless it was created from WAL that was written after the loss. Such a new branch is
+  // recognized by two facts: the plan does not list the branch, and the pageserver has WAL up to the branch point.
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );

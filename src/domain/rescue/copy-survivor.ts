@@ -29,9 +29,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The furthest branch point that lies after both the pageserver's position and the survivor's commit position, but within the survivor's
- * WAL. That happens because a safekeeper can forget its latest commit position in a restart. The pageserver reads only committed WAL, so
- * unless a compute or the rescue raises the commit position again, the branch would wait for its WAL for ever.
+ * The furthest branch point that the survivor's WAL reaches, but that lies after both the pageserver's position and the survivor's commit
+ * position. Such a branch point can exist because a safekeeper may forget its latest commit position in a restart. The pageserver reads
+ * only committed WAL. So the branch would wait for its WAL for ever, unless a compute or the rescue raises the commit position again.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -46,9 +46,10 @@ function forgottenBranchPoint(
 }
 
 /**
- * Whether a crash of the pageserver would be harmful before its next upload. A crash takes it back to its last upload. That LSN may lie
- * before the start of the survivor's WAL. Or another replica may diverge from the survivor after that LSN, and the pageserver could then
- * read the wrong WAL.
+ * Whether a crash of the pageserver before its next upload would do harm. A crash takes the pageserver back to the LSN of its last upload,
+ * which is harmful in two cases:
+ * - The survivor's WAL begins after that LSN, so the pageserver could not read the missing WAL again.
+ * - Another replica diverges from the survivor after that LSN, so the pageserver could read the wrong WAL.
  */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
@@ -92,8 +93,9 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a replica of another history that would win an election against the witnesses. At present that replica cannot vote together with
- * the witnesses, because it has a higher membership generation. But `planRecovery` would raise the witnesses to that generation.
+ * Removes a replica that has another history than the witnesses, and whose WAL would win an election against theirs. For now the replica
+ * cannot take part in their elections, because it has a higher membership generation. But `planRecovery` would raise the witnesses to that
+ * generation, and the replica could then take part.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -104,8 +106,9 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Asks a person to move away a replica whose history the rescue has given up. This is for pods that the operator cannot restart with
- * `restore`. A `restore` that a person runs by hand does not know of the rescue, so it repairs nothing while a peer has that history.
+ * Asks a person to move away a replica whose history the rescue has given up. Needed only where the operator cannot restart the pod with
+ * `restore`, so that a person runs `restore` by hand. Run that way, `restore` does not know of the rescue, and refuses to repair anything
+ * while a peer still has the history that was given up.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;

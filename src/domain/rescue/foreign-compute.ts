@@ -24,8 +24,10 @@ export const REFILL_STALL_MS = 5_000;
 
 /**
  * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of three signs reveals
- * such a compute. Its log contradicts the baseline. Or it has nothing more to send, although its replicas are behind the pageserver. Or the
- * pageserver's last commit differs from what the compute's log has at that LSN.
+ * such a compute:
+ * - The compute's WAL contradicts the baseline.
+ * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
+ * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
@@ -39,8 +41,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver is back on the replaced history, a new compute may start on the disks that still have that history. Its log can reach
-  // the pageserver's position too, but is recognized by having other WAL than the pageserver.
+  // If the pageserver has returned to the replaced history, a new compute may start on the disks that still have that history. The new
+  // compute's WAL can reach the pageserver's position too. Tell it from the replaced history by comparing it with the pageserver's WAL.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -55,9 +57,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Carries over the term that the earlier plan attributed to a compute on outdated replicas. That is needed because one sign of such a
- * compute, that its log is behind the pageserver, disappears as it goes on writing. Returns undefined if the pageserver has accepted that
- * term's WAL since, or if no replica ends in that term any more.
+ * Carries over a term from the earlier plan: the term of a compute that has started on outdated replicas. The operator may be unable to
+ * detect that compute a second time, because the compute's WAL grows, and so does not stay behind the pageserver. Returns undefined if the
+ * pageserver has accepted WAL of that term since, or if no replica's last WAL is from that term any more.
  */
 export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Term | undefined): Term | undefined {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier);
@@ -65,14 +67,14 @@ export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Te
 }
 
 /**
- * Whether the pageserver's WAL differs from a part of this log that the baseline does not cover. That is the part after the baseline's end,
- * or any WAL of a term that is newer than the baseline's.
+ * Whether the pageserver's WAL differs from this log in a part that is newer than the baseline. WAL is newer than the baseline if it lies
+ * after the baseline's end, or if it was written in a later term than the baseline's.
  */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  // Count only a log that continues the baseline. An old log may end in uncommitted WAL that a later term has replaced. That WAL differs
-  // from the pageserver's too, but is no sign of a new compute.
+  // A difference after the baseline's end counts only if the log contains the baseline's whole history. An older log may end in uncommitted
+  // WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new compute.
   const isAfter =
     baseline !== undefined &&
     relate(baseline, log).kind === 'Extension' &&
@@ -85,8 +87,8 @@ function endsBeforePageserver(
   { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
 ): boolean {
   const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // A replica is also behind the pageserver while a healthy compute is still sending it missing WAL. Rule that out: such a compute has told
-  // the replica a `peer_horizon_lsn` after the replica's end.
+  // A replica is also behind the pageserver while a healthy compute is still sending the replica its missing WAL. Rule that case out by the
+  // replica's `peer_horizon_lsn`: a healthy compute has set it to an LSN after the end of the replica's WAL.
   const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
   if (pageserver.kind !== 'Position' || !isLevel) return false;
   // Prefer the pageserver's position from before the replicas were read. On a busy timeline, a position that was read later can be ahead of

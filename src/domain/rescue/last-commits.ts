@@ -24,7 +24,7 @@ export interface Watch {
   readonly wallTimeMs: number;
 }
 
-/** The longest time that may pass between a loss and the operator noticing it, because restarting pods cannot be read. */
+/** The time that is allowed for the operator to notice a loss. Noticing can take a while, because a restarting pod does not respond. */
 const UNSEEN_MS_MAX = 3 * 60_000;
 
 /**
@@ -50,8 +50,9 @@ export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
 }
 
 /**
- * Whether the compute that wrote the last known WAL is still running. The evidence is that it has connected to an outdated or empty replica
- * since the loss. A connection to a survivor is no evidence, because a safekeeper goes on listing a dead compute for minutes.
+ * Whether the compute that wrote the last known WAL is still running. The evidence is that the compute has connected to an outdated or
+ * empty replica since the loss. A connection that a survivor reports is no evidence, because a safekeeper goes on listing a dead compute
+ * for minutes.
  */
 export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;

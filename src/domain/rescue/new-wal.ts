@@ -41,9 +41,11 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
 }
 
 /**
- * Handles a replica that has more WAL than the plan knew of. If it is an outdated replica that `restore` has put back from quarantine, the
- * pageserver reads its WAL. That needs no new decision, because the rescue then keeps more than was agreed. If an up-to-date disk has come
- * back, or a compute has sent a replica its missing WAL, the rescue is abandoned, so that a better plan can be made.
+ * Handles a replica that has more WAL than the plan knew of:
+ * - If `restore` has put back an outdated replica from quarantine, the pageserver reads that replica's WAL. No new decision is needed,
+ *   because the rescue then keeps more WAL than the person agreed to.
+ * - If an up-to-date disk has come back, or a compute has sent a replica its missing WAL, the rescue is abandoned, so that a better plan
+ *   can be made.
  */
 export function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
@@ -51,8 +53,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // If the pageserver advances, it may be accepting the WAL of a compute that seemed to have started on outdated replicas. But that
-  // conclusion is wrong if the pageserver has only read the WAL of the rescue's source replica.
+  // A compute may only have seemed to start on outdated replicas. The sign is that the pageserver advances, and so accepts that compute's
+  // WAL. But an advance is no such sign if the pageserver has merely read the WAL of the rescue's source replica.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
@@ -63,8 +65,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
     reachesPageserver(status, position);
-  // If a replica is ahead of the pageserver, have the pageserver read that replica before any relay is created. A relay on the same member
-  // would replace the replica and its WAL. A relay on another member would form a majority with the replica, which could elect a compute.
+  // If a replica is ahead of the pageserver, make the pageserver read that replica before any relay is created. A relay on the replica's
+  // own member would replace the replica and its WAL. A relay on another member would form a majority with the replica, and the two could
+  // elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
     isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
@@ -78,9 +81,10 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Has the pageserver read a replica's WAL even though a compute was just elected on that replica. This happens when `restore` puts a
- * replica back from quarantine: it forms a majority with the first seed, so a waiting compute can be elected before the operator has seen
- * the replica. As long as that compute has committed nothing, the replica's WAL before the compute's term is still usable.
+ * Makes the pageserver read a replica's WAL even though a compute was just elected on that replica. Such an election can happen when
+ * `restore` puts a replica back from quarantine. The replica and the first seed form a majority, and can elect a waiting compute before the
+ * operator has seen the replica. As long as that compute has committed nothing, the replica's WAL up to the start of the compute's term is
+ * still usable.
  */
 function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
   const { baseline, managed } = input;

@@ -12,10 +12,11 @@ import type { Holder } from '../history/windows.ts';
 // How a rescue puts seeds on the members, and keeps computes from being elected before that is done.
 
 /**
- * The order in which members get seeds. It matters because any majority of replicas can elect a waiting compute. Members that still have an
- * old replica come first, because that replica would form a majority with a seed on another member. Next is the sealed member whose replica
- * in quarantine reaches furthest, so that `restore` puts that replica back while no other member can vote. Then come members whose pod may
- * have a replica in quarantine without reporting it.
+ * The order in which members get seeds. The order matters because any majority of replicas can elect a waiting compute.
+ * 1. Members that still have an old replica. That replica would form a majority with a seed on another member.
+ * 2. Sealed members, beginning with the member whose replica in quarantine has the most WAL. `restore` can then put that replica back while
+ *    no other member can vote.
+ * 3. Members whose pod may have a replica in quarantine without reporting it.
  */
 export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));

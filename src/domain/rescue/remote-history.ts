@@ -35,9 +35,9 @@ interface Leaving {
 }
 
 /**
- * The last LSN of the WAL that stays in remote storage although the rescue gives it up; 0 if there is none. That WAL is either from a
- * compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. It may lie after the baseline's end, so the
- * baseline alone would not show it.
+ * The last LSN of the WAL that the rescue gives up, but that stays in remote storage; 0 if there is no such WAL. This WAL either comes from
+ * a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The baseline alone would not show this
+ * WAL, which may lie after the baseline's end.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;

@@ -39,13 +39,16 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    */
   readonly pageserverCommit?: PageserverCommit | undefined;
   /**
-   * Whether the WAL record at the pageserver's position is incomplete: by the length in its header, it ends after the
-   * relay's WAL.
+   * Whether the next WAL record that the pageserver has to read is incomplete. That is the case if the length in the record's header says
+   * that the record ends after the end of the relay's WAL.
    */
   readonly isNextRecordCut?: boolean | undefined;
   /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
   readonly membership: Membership | undefined;
-  /** The members that the storage controller names, if it has finished a migration that `members` does not show. */
+  /**
+   * The timeline's new members according to the storage controller. Set only if the controller has finished a migration, and `members`
+   * still lists the members from before that migration.
+   */
   readonly movedTo?: readonly SafekeeperId[] | undefined;
   /** The members whose pod the rescue would restart to run `restore`, but which would not come back after that restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
@@ -175,8 +178,8 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 }
 
 /**
- * Plans a rescue, as a pure function. `salt` is the last value of the rescue annotation that the operator has handled. It is hashed into
- * the plan's id, so that an old annotation never matches the plan for a later loss.
+ * Plans a rescue, as a pure function. `salt` is the last value of the annotation `safekeeper.dev/rescue` that the operator has handled. The
+ * plan's id is a hash that includes `salt`, so an old annotation never matches the plan for a later loss.
  */
 export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
   const input = withoutMixedStorage(given);
@@ -205,8 +208,8 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   };
   const refusal = refusalOf(input, plan);
   // If a replica has later WAL that the rescue cannot use (`WalBehindGap`), leave `committedLsn` out of the plan's id. A compute may still
-  // be writing to that replica, so the id would keep changing. Leaving it out is safe, because a person can then only retire the timeline,
-  // which deletes no WAL.
+  // be writing to that replica, so the id would keep changing. An id without `committedLsn` is safe here: the only decision left to a
+  // person is to retire the timeline, and retiring deletes no WAL.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
@@ -248,9 +251,9 @@ function identify(
   // another replica whose last WAL is from the same term.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
-  // Check whether the plan differs from the earlier plan only by keeping more WAL. That WAL is either new commits, or WAL that the earlier
-  // plan listed as lost. The two cases give different counts of lost bytes, so compute the hash for each, and compare it with the earlier
-  // id.
+  // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
+  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so two cases have to be tried: the
+  // additional WAL is new commits, or it is WAL that the earlier plan counted as lost.
   const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
     equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
   );
@@ -280,8 +283,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
 }
 
 /**
- * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The plan does not count such commits, because it
- * gives up all of them anyway. If it counted them, each new commit would change the plan's id, and no decision would ever match.
+ * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The rescue gives up all commits of that compute
+ * anyway, so the plan does not count them. Otherwise each new commit would change the plan's id, and no decision would ever match.
  */
 function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
   return [...recorded.values()].some(
@@ -290,8 +293,9 @@ function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: Earli
 }
 
 /**
- * The branches that are lost under this plan. The earlier plan's list is kept if a compute has replaced known WAL, or if the pageserver
- * gives no position. Once new WAL has been written past a branch point, only that list shows that the branch is lost.
+ * The branches that are lost under this plan. The branches that the earlier plan listed as lost stay listed in two cases:
+ * - The pageserver reports no position, so the operator cannot list the branches again.
+ * - A compute has replaced known WAL. Once new WAL has passed a branch point, only the earlier plan shows that the branch is lost.
  */
 function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
   const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';
@@ -312,8 +316,9 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
 }
 
 /**
- * Whether a compute has written its term history to the replica since the loss. That is assumed if the compute is still connected, or if
- * the replica has no WAL, which means that the compute has created it.
+ * Whether a compute has written its term history to the replica since the timeline lost its quorum. The replica's status does not say when
+ * the term history was written, so one of two signs is required: a compute is still connected, or the replica has no WAL. A replica without
+ * WAL was created by the compute after the loss.
  */
 export function showsCompute(status: ReplicaStatus): boolean {
   const { termHistory, term, computes, hasMetCompute } = status;
@@ -337,8 +342,8 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // A replica may begin after the LSN that the plan keeps. WAL in remote storage can fill that gap, but not if a compute on outdated
-  // replicas has overwritten that WAL, because the rescue then does not use it.
+  // There may be a gap between the end of the WAL that the plan keeps and the start of a replica. WAL from remote storage can fill the gap.
+  // But the rescue does not use remote storage if a compute that started on outdated replicas has overwritten a segment there.
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (

@@ -130,9 +130,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * The step that restores the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. It comes before any step
- * that is not part of that upload. The setting stays while the rescue waits for the pageserver to read WAL from remote storage, because a
- * restarted operator repeats that wait in the middle of an upload.
+ * The step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. This step is taken as soon
+ * as the rescue's next step is no longer part of the upload. Waiting for the pageserver to read WAL from remote storage counts as part of
+ * the upload, because an operator that restarts in the middle of an upload repeats that wait.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

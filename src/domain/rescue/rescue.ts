@@ -50,8 +50,8 @@ export type Detour = Pick<PageserverFacts, 'term' | 'compute' | 'keepsEmptyRecor
 
 export type SurvivorPhase =
   /**
-   * The pageserver uploads all that it has read. This is needed if a crash would otherwise take it back to an LSN from which it needs WAL
-   * that the survivor lacks. No WAL has been changed yet.
+   * The pageserver uploads all that it has read. Without this upload, a crash would take the pageserver back to an earlier LSN, and the
+   * survivor may lack the WAL that the pageserver would then have to read again. No WAL has been changed yet.
    */
   | { readonly phase: 'Uploading' }
   /**
@@ -115,9 +115,9 @@ export type PageserverPhase =
   /** Every member gets a seed at `lsn`. When this phase began, the pageserver was at `lsn`, and had uploaded all data before it. */
   | ({ readonly phase: 'Seeding' } & Replay)
   /**
-   * A compute that is still running is made to continue on the seeds: its term is entered in their term histories, and then a fence makes
-   * it hold a new election. This phase begins once every member has a seed at `lsn`, or a compute was elected on the seeds. No replica is
-   * replaced in it.
+   * A compute that is still running is made to continue on the seeds. The rescue enters the compute's term in each seed's term history, and
+   * then uses a fence to make the compute hold a new election. This phase begins once every member has a seed at `lsn`, or once a compute
+   * was elected on the seeds. No replica is replaced in this phase.
    */
   | ({ readonly phase: 'Resuming' } & Replay)
   /**
@@ -131,9 +131,9 @@ export type PageserverPhase =
 
 interface Replay {
   /**
-   * Whether the pageserver has read all usable WAL in remote storage. While this is false, the rescue looks in remote storage again after
-   * the pageserver's next upload. From the phase `Seeding` on, it is false only if a compute was elected before the pageserver had finished
-   * reading.
+   * Whether the pageserver has read all usable WAL in remote storage. If not, the rescue searches remote storage again after the
+   * pageserver's next upload. In the phase `Seeding` and later, the field is false only if a compute was elected before the pageserver had
+   * finished reading.
    */
   readonly isReplayed: boolean;
 }

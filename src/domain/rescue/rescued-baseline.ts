@@ -26,8 +26,8 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // The survivor's own commit position may be too low after a restart, so also use the commits that the plan knows from peers and from the
-  // baseline. Do not use the plan's if a compute has replaced known WAL, because they may belong to another history than the survivor's.
+  // The survivor's own commit position may be too low after a restart, so also use the baseline's end and the rescue's `committedLsn`.
+  // Ignore `committedLsn` if a compute has replaced known WAL, because that LSN may then belong to another history than the survivor's.
   const plannedLsn = rescue.replacedBytes === 0n ? rescue.committedLsn : INVALID_LSN;
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, plannedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
@@ -60,7 +60,7 @@ function baselineOfSeeds(input: RescueInput, rescue: PageserverRescueIn<'Done'>)
 
 /**
  * The commits that a compute has made on the seeds, as far as the operator has already stored them in the old baseline. The new baseline
- * keeps them, because a baseline that ended before them would count them as given up.
+ * has to include these commits, because they would otherwise count as given up.
  */
 function committedOnSeeds({ observation, baseline }: RescueInput, rescue: PageserverRescueIn<'Done'>) {
   if (baseline === undefined || baseline.endLsn <= rescue.lsn) return undefined;

@@ -22,8 +22,9 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long the rescue waits before it makes the pageserver drop WAL records that change no data. Dropping them takes every timeline of the
- * tenant back to its last upload. The wait gives the rescues of those timelines time to prepare, by lowering their stored `keepLsn`.
+ * How long the rescue waits before it makes the pageserver drop WAL records that change no data. Dropping the records takes every timeline
+ * of the tenant back to that timeline's last upload. During the wait, the rescues of the other timelines can lower their stored `keepLsn`
+ * to that upload, so that the drop does not take away WAL which they have promised to keep.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -88,8 +89,8 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
-  // The relay is gone, and the WAL that it served ends in a partial segment. That segment is fetched only when `restore` searches remote
-  // storage in the phase `Probing`, so go back to the phase before that search.
+  // The relay has to be created again, and the WAL that it served ends in a partial segment. A partial segment is fetched only in the phase
+  // `Probing`, when `restore` searches remote storage. So go back to `Uploading`, which leads to `Probing`.
   if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
     return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
@@ -122,7 +123,7 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards are at different positions, only a running compute can bring them to the same position. So create one seed,
-  // and wait whether a compute connects to it.
+  // and wait to see whether a compute connects to that seed.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -169,7 +170,8 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
     const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
     const able = readers.length > 0 ? readers : candidates;
-    // Give the first seed to the source, because its old replica would form a majority with a seed on another member.
+    // Give the first seed to the member that has the source replica. Otherwise the source replica and a seed on another member would form a
+    // majority, and could elect a compute.
     const source = able.find(({ id }) => id === rescue.source);
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
     return first === undefined ? abandon(input, rescue) : step(scene, first);
@@ -229,9 +231,11 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 }
 
 /**
- * Whether remote storage may have another history than the pageserver. The file name of a whole segment has no term, so it does not show
- * which history the segment belongs to. So this is true whenever known WAL was replaced or given up. It is also true if a compute on
- * outdated replicas has filled the segment that contains the pageserver's position, and so has overwritten that segment in remote storage.
+ * Whether remote storage may have another history than the pageserver. The file name of a whole segment has no term, so the name does not
+ * show which history the segment belongs to. Another history is therefore assumed in two cases:
+ * - Known WAL was replaced or given up.
+ * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
+ *   has overwritten the original in remote storage.
  */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline)) return true;
@@ -245,9 +249,9 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // The pageserver's last WAL records change no data, so it will never upload them. Making it drop them does not help if a source replica
-  // exists, because the source would send them again. In that case, copy the source instead of creating seeds, or go on without that
-  // upload.
+  // The pageserver's last WAL records change no data, so the pageserver will never upload them. Dropping these records does not help if
+  // there is a source replica, because the pageserver would read them from the source again. So with a source, either copy the source
+  // instead of creating seeds, or go on without waiting for the upload.
   const source = sourceOf(scene);
   // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
@@ -277,8 +281,8 @@ function hasReplayEnded(
   const isShort = leftBytes < LONG_RECORD_BYTES;
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // A pageserver that stops advancing shows the end of the WAL only if it has read from the relay. Otherwise it may simply not be
-    // connected yet.
+    // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has read from the relay. Otherwise the
+    // pageserver may simply not have connected yet.
     (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

@@ -27,8 +27,8 @@ export interface Seed {
    */
   readonly lastCommitUs?: bigint | undefined;
   /**
-   * The term of the compute that wrote last, as far as that is known. It becomes the last term in the seed's term history, and the seed
-   * gets no higher term.
+   * The term of the compute that wrote last, as far as that is known. It becomes the last term in the seed's term history. The seed's
+   * current term is not set higher than this term.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -116,10 +116,10 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The temporary membership configuration with which a seed is created despite a tombstone. The code calls it *borrowed*. It is needed
- * because a safekeeper overrides a tombstone only for a generation above 0. It has no members on purpose: a walproposer would adopt any
- * listed members and wait for them for ever, whereas with an empty list it merely restarts. `newMembers` only serves to recognize this
- * configuration later.
+ * The temporary membership configuration with which a seed is created despite a tombstone. The code calls this configuration *borrowed*. It
+ * has generation 1, because a safekeeper overrides a tombstone only for a generation above 0. `members` is empty on purpose: a walproposer
+ * would adopt any listed members and wait for them for ever, whereas an empty list merely makes the walproposer restart. `newMembers` only
+ * serves to recognize this configuration later.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };

@@ -30,9 +30,11 @@ export interface SourceInput extends Evidence {
 }
 
 /**
- * Chooses whether the most advanced usable replica is the survivor, which is copied, or the source, which only the pageserver reads. It is
- * the survivor only if two things hold: a rescue with seeds could keep no more WAL, and the replica has no WAL that a later term has
- * replaced. If the pageserver's position is not known, the replica is always the survivor.
+ * Chooses the role of the most advanced usable replica: survivor (copied to the other members) or source (only read by the pageserver). The
+ * replica becomes the survivor only if both of these hold:
+ * - A rescue with seeds could not keep more WAL than the replica has.
+ * - The replica has no WAL that a later term has replaced.
+ * If the pageserver's position is not known, the replica always becomes the survivor.
  */
 export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
@@ -48,15 +50,15 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If remote storage has later WAL than the replica, use remote storage instead, because the replica may end in WAL that a later term has
-  // replaced. The exception is when every member is ahead of the pageserver. No member could then get a seed without losing WAL, so the
-  // pageserver reads the replica first.
+  // replaced. Reading remote storage needs a seed on one member. If every member is ahead of the pageserver, that seed would cut off WAL,
+  // so in that case the pageserver reads the replica first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
   // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
   // only a rescue with seeds can tell that compute from a new one. That chance is gone once another compute has replaced known WAL.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
-  // Do not prefer seeds if a damaged replica has more WAL than the best replica. A plan with seeds would then be refused, and the database
-  // would have to go on in a new branch from the pageserver, which would lack commits of the best replica.
+  // Do not prefer seeds if a damaged replica has more WAL than `best`. Seeds would cut off that WAL, so the plan would be refused. The
+  // database could then go on only in a new branch at the pageserver's position, and would lose the later commits that `best` has.
   const maySeed = !input.replicas.some(
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
@@ -66,22 +68,24 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * Chooses a damaged replica as the source, if the pageserver lacks its last WAL only because no compute has marked that WAL as committed.
- * Clients may have been told of commits in that WAL, so no seed may cut it off. A damaged replica is never copied, but the pageserver can
- * read it safely, because the pageserver checks each record's checksum. Returns undefined if the pageserver has not read all known commits,
- * because the damage may then be what stops it.
+ * Chooses a damaged replica as the source, to save the end of the replica's WAL. The pageserver has not read that end if no compute has
+ * marked it as committed. Clients may still have been told of commits there, so no seed may cut it off.
+ *
+ * A damaged replica is never copied, but the pageserver can read from it safely, because the pageserver checks each record's checksum.
+ * Returns undefined if the pageserver has not read all known commits, because the damage may then be what has stopped the pageserver.
  */
 function damagedSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
   if (pageserver.kind !== 'Position' || pageserver.lowestLsn < committedLsn) return undefined;
   const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
-  // Do not use a replica that a compute is streaming to. That compute marks the replica's last WAL as committed by itself, and writes more.
+  // Do not choose a replica to which a compute is streaming. The compute will mark the replica's last WAL as committed, so the rescue need
+  // not. The compute also keeps adding WAL, so the replica has no fixed end.
   if (best === undefined || best.compute === 'Streaming') return undefined;
   const lsn = soundEnd(baseline, best);
   return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
 }
 
-/** Whether a rescue has to go on without this member, because it can neither read nor replace its replica. */
+/** Whether a rescue has to go on without this member, because the rescue can neither read nor replace the member's replica. */
 export function isAbsent(replica: Replica): boolean {
   return isUnheard(replica) || replica.state === 'Corrupt';
 }
@@ -124,9 +128,10 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 
 /**
  * Whether remote storage may have more WAL of the replica's last segment than the replica has. Copying the replica would lose that WAL,
- * because the safekeepers would later overwrite the remote segment. The replica's safekeeper cannot check, because it reads its own file
- * instead of the remote segment. In pods with `restore`, this is true if known commits lie after the replica's end, or if the replica may
- * lag unnoticed. In other pods a check would require deleting the replica, so this is true only if known commits fill the segment.
+ * because the safekeepers would later overwrite the segment in remote storage. The replica's safekeeper cannot check for such WAL, because
+ * a safekeeper reads its own file of a segment if it has one. So this function goes by signs:
+ * - In pods with `restore`: known commits lie after the replica's end, or the replica may have lagged without the operator noticing.
+ * - In other pods: known commits reach the end of the segment. The rule is stricter here, because a check requires deleting the replica.
  */
 function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;
@@ -136,9 +141,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 }
 
 /**
- * Whether the replica may have lagged behind the lost ones without the operator noticing. The pageserver's position would normally show
- * such a lag, but not if the pageserver has restarted since its last commit. False if the replica shows no upload to remote storage,
- * because no later WAL is to be found there.
+ * Whether this replica may have lagged behind the lost replicas without the operator noticing. Normally the pageserver would be ahead of a
+ * lagging replica. But a pageserver that has restarted since the last commit it read may have lost the later WAL. False if the replica's
+ * `backup_lsn` shows no upload, because no later WAL is then expected in remote storage.
  */
 function mayLagUnseen({ lastCommit, baseline }: SourceInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;

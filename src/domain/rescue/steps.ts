@@ -84,9 +84,9 @@ export type RescueStep =
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Sets a seed's term history to the single term `writer`, which is the compute's, and sets the seed's current term to `vote`.
-   * `ResetGeneration` also resets the temporary generation with which the seed was created despite a tombstone. It makes all changes in one
-   * request. Between two requests the seed could give a compute a vote, which would still count afterwards.
+   * Sets a seed's term history to the single term `writer`, the compute's term, and sets the seed's current term to `vote`.
+   * `ResetGeneration` also resets the temporary generation with which the seed was created despite a tombstone. All changes are made in one
+   * request. Between two requests the seed could vote for a compute, and that vote would still count after the second request.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

@@ -65,9 +65,11 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence, so that a newly started compute has time to be elected before it. A compute that is elected after the fence might be
- * the compute from before the loss, and a person would then have to decide whether the lost branches are still lost. The delay is also
- * needed if a member is gone, because the seeds then form a majority only once the last of them is created.
+ * Delays the fence, so that a newly started compute has time to be elected first. A compute that is elected after the fence cannot be told
+ * from the compute from before the loss. A person would then have to decide whether the lost branches are still lost.
+ *
+ * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds, so no compute
+ * can be elected until the last seed exists.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -123,9 +125,10 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the compute was elected only after a step that restarts its walproposer: a fence, or the creation of a seed with a temporary
- * generation. The compute from before the loss needs such a restart, whereas a new compute does not. So this is a reason to wait for the
- * lost WAL. It is no proof, because a new compute can be slow.
+ * Whether the compute was elected only after the rescue made its walproposer restart. A fence causes such a restart, and so does a seed
+ * that is created with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a new compute does
+ * not. So a late election suggests the old compute, and the rescue waits for it to send the lost WAL. A late election is no proof, because
+ * a new compute can be slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -133,9 +136,10 @@ function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: read
 }
 
 /**
- * Ends the phase `Resuming`, but only if a future compute could start too. A compute that is already running does not show that. There are
- * two conditions. If a shard was ahead of the seeds, it must have read on in the WAL of the running compute. And if no compute has written
- * WAL to the seeds, Postgres must be able to start at the seeds' position.
+ * Ends the phase `Resuming`, but only once a new compute would be able to start. That the old compute is still running does not prove this.
+ * One of the following must hold:
+ * - A compute has written WAL to the seeds. If a shard was ahead of the seeds, all shards must also have passed that shard's position.
+ * - All shards are at the same position, and Postgres can start there.
  */
 function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefined): RescueStep {
   const { pageserver } = input;
@@ -158,9 +162,9 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
 }
 
 /**
- * Ends a rescue with seeds. Branches that begin after the seeds are lost, unless the compute from before the loss has sent the WAL up to
- * their branch points again. If a compute has sent such WAL but is not proven to be that compute (`Unproven`), the branches are marked as
- * in doubt instead of lost (lost-branches.ts).
+ * Ends a rescue with seeds. A branch that begins after the seeds' start is lost, unless the compute from before the loss has sent the WAL
+ * up to the branch point again. `Unproven` means that a compute has sent WAL, but may be a different compute. For the branches that its WAL
+ * reaches, lost-branches.ts then asks a person whether they are lost.
  */
 export function finish(
   input: RescueInput,
@@ -208,8 +212,8 @@ export function seededOf({ observation, members }: RescueInput, { lsn }: Pageser
 }
 
 /**
- * Reads from the replicas which compute wrote last, and in which term. Returns undefined if the rescue already knows all of that. The
- * rescue has to store the result before it replaces those replicas.
+ * Finds out from the replicas which compute wrote last, and in which term. Returns undefined if the rescue has already stored the same
+ * facts. The rescue has to store them before it replaces the replicas, because seeds would not show them.
  */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
@@ -225,7 +229,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...realTermsOf(input.baseline),
   ];
   // Never enter the term of a compute that started on outdated replicas in the seeds' term history. That compute can win an election in
-  // that term on the old replicas. It would then assume that the seeds have its own log, and send them WAL of the wrong history.
+  // that term on the old replicas. The term would then make the compute assume that the seeds continue its own WAL, so the compute would
+  // send the seeds WAL of the wrong history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
@@ -237,8 +242,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
 }
 
 /**
- * The term of a running compute that was elected before the seeds were created; undefined if none has connected. Such a compute is
- * recognized by seeds that have given it their votes, but have received no WAL or new term history from it.
+ * The term of a running compute that was elected before the seeds were created; undefined if no such compute has connected. The sign of
+ * such a compute is a seed that has voted for the compute, but has received neither WAL nor a new term history.
  */
 export function findCompute({ observation }: RescueInput, { lsn }: PageserverRescue): Term | undefined {
   const statuses = answersOf(observation).map(({ status }) => status);
@@ -251,8 +256,9 @@ export function findCompute({ observation }: RescueInput, { lsn }: PageserverRes
 }
 
 /**
- * Whether a newly started compute may be in the middle of its election. During the election it cannot be told from the compute from before
- * the loss. Waiting tells them apart: once a majority has seeds, only a newly started compute is elected within seconds.
+ * Whether a newly started compute may be in the middle of its election. Until the election ends, a new compute looks the same as the
+ * compute from before the loss. Waiting tells the two apart: once a majority of the members has seeds, a new compute is elected within
+ * seconds, and the old compute is not.
  */
 function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;

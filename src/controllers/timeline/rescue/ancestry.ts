@@ -6,8 +6,8 @@ import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdi
 import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
-// The most ancestors that are checked for one branch. To find out whether a rescue has given up WAL that it needs, a branch checks what the
-// operator has stored about each of its ancestors.
+// The most ancestors that are checked for one branch. The operator checks a branch's ancestors to find out whether one of them has given up
+// WAL that the branch needs.
 
 export const DEPTH_MAX = 1_000;
 
@@ -48,9 +48,9 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the operator must wait for the pageserver's list of branches before it calls this timeline safe. That is necessary if another
- * timeline of the tenant has given up WAL, because this timeline may branch off that WAL. If this timeline `isNew`, the last list may be
- * too old to include it.
+ * Whether the operator must wait for the pageserver's list of branches before reporting this timeline as safe. The wait is necessary if
+ * another timeline of the tenant has given up WAL, because this timeline may branch off that WAL. If this timeline `isNew`, the
+ * pageserver's last list may be too old to include this timeline.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -63,8 +63,8 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns what the operator keeps from this timeline's reconcile for its branches to read: which branches are lost, and whether this
- * timeline is itself a lost branch. If that has changed, it also requests a reconcile of each branch.
+ * Returns the results of this timeline's reconcile that the reconciles of its branches need: which branches are lost, and whether this
+ * timeline is itself a lost branch. If these results have changed, also requests a reconcile of each branch.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

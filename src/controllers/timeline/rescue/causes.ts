@@ -115,7 +115,7 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
   return mayList && ids.includes(id) ? ids : [id];
 }
 
-/** Finds a connected compute that has to be stopped first, because it would create the replica again after a person has moved it away. */
+/** Finds a connected compute that has to be stopped before a person moves the replica away. The compute would create the replica again. */
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;

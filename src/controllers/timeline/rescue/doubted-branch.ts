@@ -24,8 +24,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // Read the person's decision from the annotation. It is deliberately not marked as handled, because an operator that starts from an older
-  // ledger has to apply it again. Applying it twice does no harm: if the branch comes into doubt again, that gets a new id.
+  // Read the person's decision from the annotation. The annotation is deliberately not marked as handled, because an operator that starts
+  // from an older ledger has to apply the decision again. Applying the decision twice does no harm: if the branch needs another decision
+  // later, the annotation has to name a new id.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -47,9 +48,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch whose ancestor no safekeeper has listed, and whose branch point the pageserver has not reached. If the pageserver stays
- * behind that point, the branch is marked as needing a person's decision. That mark is stored with the branch, because the operator stores
- * nothing for such an ancestor.
+ * Handles a branch if no safekeeper has listed its ancestor, and the pageserver has not reached the branch point. If the pageserver stays
+ * behind the branch point, the branch is marked as needing a person's decision. The mark is stored with the branch itself, because the
+ * operator stores nothing for an ancestor that no safekeeper has listed.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;

@@ -51,10 +51,12 @@ interface Tombstones {
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * Whether a member runs a Neon so old that its tombstones keep an excluded timeline from being created again until the safekeeper is
- * restarted (`RescueInput.hasLastingTombstones`). Safekeepers do not report that, so each is asked to pull a timeline that does not exist,
- * with a membership configuration that lacks that safekeeper. A newer Neon refuses the request as `NotMember`; that check came in the same
- * release as tombstones with a generation. An older Neon only fails to find the timeline.
+ * Whether a member runs an old Neon, in which a tombstone keeps an excluded timeline from being created again until the safekeeper restarts
+ * (`RescueInput.hasLastingTombstones`).
+ *
+ * Safekeepers do not report this behaviour, so the operator tests each safekeeper. It requests a pull of a timeline that does not exist,
+ * with a membership configuration that omits the safekeeper. A newer Neon refuses the pull as `NotMember`, and an old Neon only fails to
+ * find the timeline. The test works because Neon added the `NotMember` check in the release that changed the tombstones.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,
@@ -65,8 +67,8 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined) return false;
-    // If the safekeeper's Neon was too old at the last check, or was never checked, ask when its process started, because a restart may
-    // have upgraded it. A safekeeper that is known to be new enough does not need that request.
+    // If the safekeeper's Neon was too old at the last check, or was never checked, ask when the safekeeper's process started. A restart
+    // since the last check may have upgraded Neon. Skip the request if the safekeeper's Neon is known to be new enough.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
@@ -90,9 +92,9 @@ export async function findLastingTombstones(
 }
 
 /**
- * Finds where the timeline's WAL in remote storage ends (`RescueInput.remoteLsn`). The operator needs no access to the bucket for that: it
- * asks a safekeeper for digests, and the safekeeper reads from remote storage what is not on its disk. But a safekeeper that has its own
- * file for a segment reads that file, so it cannot tell whether that segment is in remote storage.
+ * Finds where the timeline's WAL in remote storage ends (`RescueInput.remoteLsn`). The operator needs no access to the bucket: it asks a
+ * safekeeper for WAL digests, and the safekeeper reads the segments that are not on its disk from remote storage. This method does not work
+ * for a segment that is on the safekeeper's disk, because the safekeeper then reads the local file.
  */
 export async function findRemoteWal(
   observed: Observed,
@@ -157,9 +159,11 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Leaves the WAL in remote storage out of the plan if it is not proven to continue the pageserver's WAL, because the rescue would not use
- * it. The proof compares the last commit before the pageserver's position in both, which needs a replica that begins before that position.
- * Without such a replica, or if the comparison cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
+ * Leaves the WAL in remote storage out of the plan unless it is proven to continue the pageserver's WAL, because the rescue uses only
+ * proven WAL. For the proof, the last commit before the pageserver's position must be the same in remote storage and on the pageserver.
+ *
+ * Reading that commit from remote storage needs a replica that begins before the position. Without such a replica, or if the comparison
+ * cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
  */
 async function withoutUnproven(
   observed: Observed,

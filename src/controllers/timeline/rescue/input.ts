@@ -166,9 +166,9 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). There are none if a member runs an
- * old Neon (`hasLastingTombstones`). The search may require excluding that member, which could then not create the timeline again without a
- * restart.
+ * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). The result is empty if any member
+ * runs an old Neon (`hasLastingTombstones`). The search may require excluding that member, and an old Neon cannot create an excluded
+ * timeline again without a restart.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

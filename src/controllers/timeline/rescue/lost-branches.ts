@@ -54,9 +54,9 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 }
 
 /**
- * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories, so it does not
- * show which branches are lost. The baseline in the status is checked as well as the baseline in memory, because the status keeps the old
- * plan until the operator has succeeded in updating it.
+ * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories as lost, so it
+ * does not show which branches really are. Both the baseline in memory and the baseline in the status are checked, because the status still
+ * has the old plan until the operator's next status write succeeds.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
@@ -99,9 +99,10 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * If a branch begins after the pageserver's position, the WAL must once have reached that branch point. This stores the highest such point
- * in the baseline (`owedLsn`) while a member is down. The other members could meanwhile elect a compute that writes new WAL past that
- * point, and the loss of the original WAL would then go unnoticed. During a rescue this is not needed, because the plan lists the branches.
+ * While a member is down, stores in the baseline (`owedLsn`) the highest branch point that lies after the pageserver's position. A branch
+ * point proves that the WAL once reached that far. The other members could elect a compute that writes new WAL past the branch point, and
+ * without `owedLsn` the loss of the original WAL would go unnoticed. Nothing is stored during a rescue, because the rescue's plan lists the
+ * branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -138,8 +139,9 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without `spec.pageservers`, do not store where WAL was given up, because the operator cannot list the branches that begin there. If the
-  // field were set much later, branches that were created from the new WAL in the meantime would wrongly need a person's decision.
+  // Without `spec.pageservers`, do not store the LSN after which WAL was given up, because the operator cannot list the branches that begin
+  // after it. A stored LSN would also do harm if `spec.pageservers` were set much later: branches that were created from the new WAL in the
+  // meantime would wrongly need a person's decision.
   if (observed.cluster.pageservers === undefined) return undefined;
   // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
   // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
@@ -154,9 +156,9 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which WAL may have been replaced unnoticed. That is where a new term begins, if it begins before a known branch point and
- * the pageserver has restarted since the last read. The compute of that term may have started on outdated disks, and replaced the WAL that
- * the branch begins in.
+ * The LSN from which WAL may have been replaced without the operator noticing. This is the start of a new term, on two conditions: the term
+ * begins before a known branch point, and the pageserver has restarted since the operator last read the timeline. The compute of that term
+ * may have started on outdated disks, and replaced the WAL at the branch point.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -188,8 +190,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // With `force-donor`, return the LSN only in the first reconcile that plans the copy. Every reconcile makes the same plan until the pod
-  // restarts, and the loss must be stored only once.
+  // With `force-donor`, return the LSN only in the first reconcile that plans the copy, so that the loss is stored only once. Later
+  // reconciles make the same plan again until the pod restarts.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -216,8 +218,9 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // The new history may begin before the pageserver's position without the pageserver having read any of it. That is so if it reuses an
-    // old term number, and the pageserver has not moved since the rescue was planned. The old WAL is then kept up to that position.
+    // The new history may diverge before the pageserver's position, although the pageserver has read none of the new WAL. That is assumed
+    // if the new history reuses an old term number, and the pageserver has not moved since the rescue was planned. The pageserver then
+    // still has the old WAL up to its position, so only the WAL after that position is gone.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -228,8 +231,8 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // Return the LSN at which a new compute's first term begins, even if that does not contradict the baseline. The branches that the plan
-  // lists as lost may begin after the baseline's end.
+  // Return the LSN at which a new compute's first term begins, even if the compute's WAL does not contradict the baseline. That WAL may
+  // still have replaced the WAL of a branch point, because the plan's lost branches may begin after the baseline's end.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -241,8 +244,9 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds the branches that were lost in the timeline's last rescue to its `BranchFacts`. If this timeline is itself a lost branch, it is
- * listed in its own `BranchFacts` too. The ancestor's list would not be enough, because Neon can detach a branch from its ancestor.
+ * Adds the branches that were lost in the timeline's last rescue to the timeline's `BranchFacts`. If the timeline is itself a lost branch,
+ * its own id is added too. The entry in the ancestor's `BranchFacts` would not be enough, because Neon can detach a branch from its
+ * ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -257,8 +261,9 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * The branches that may or may not be lost at the end of a rescue. A compute has written WAL past their branch points. The branches are
- * intact if that compute has been running since before the loss, and so has sent the original WAL, but nothing proves that.
+ * The branches that may or may not be lost at the end of a rescue. A compute has written WAL past their branch points. If that compute has
+ * been running since before the loss, it has sent the original WAL, and the branches are intact. But nothing proves that the compute is the
+ * one from before the loss.
  */
 function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
@@ -269,9 +274,10 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
 }
 
 /**
- * Sorts the branches that begin after `cutLsn`, the LSN after which WAL was given up. A branch is lost if it existed before new WAL reached
- * its branch point, which is true of all branches in `planned`. Any other branch in the pageserver's first list after the loss could come
- * from the old or the new WAL, so a person has to decide. Branches that appear in later lists come from the new WAL.
+ * Classifies the branches that begin after `cutLsn`, the LSN after which WAL was given up:
+ * - A branch is lost if it existed before new WAL reached its branch point. That is true of all branches in `planned`.
+ * - Any other branch in the pageserver's first list after the loss could come from the old or the new WAL, so a person has to decide.
+ * - A branch that first appears in a later list comes from the new WAL, and is intact.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

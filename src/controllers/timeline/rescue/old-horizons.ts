@@ -7,9 +7,9 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks each replica's `peer_horizon_lsn` as invalid if it comes from a history that a rescue has given up. Such a value lies past the end
- * of the WAL that was kept. Unmarked, it would make a `restore` that lacks the baseline conclude that all replicas are hollow, and seal the
- * replica in its pod. If a request fails, the next reconcile repeats it.
+ * Marks a replica's `peer_horizon_lsn` as invalid if the value comes from a history that a rescue has given up. Such a value lies past the
+ * end of the WAL that was kept. A `restore` that lacks the baseline would conclude from the value that all replicas are hollow, and would
+ * seal its own safekeeper's replica. If a request fails, the next reconcile repeats the request.
  */
 export async function voidOldHorizons(
   observed: Observed,

@@ -48,9 +48,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // Set the replica's membership generation to 0, so that it can be excluded with generation 0. An exclusion needs at least the
-      // replica's generation, and its tombstone then refuses new replicas up to that generation. So an exclusion with a higher generation
-      // would block the seed that the rescue creates next.
+      // Set the replica's membership generation to 0, so that the exclusion can use generation 0. An exclusion must have at least the
+      // replica's generation, and leaves a tombstone that refuses new replicas up to the exclusion's generation. An exclusion with a higher
+      // generation would therefore block the seed that the rescue creates next.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -86,9 +86,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 }
 
 /**
- * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call changes nothing: it returns the rescue with
- * the current value, which has to be stored first, so that it can be put back later. If the rescue of another timeline has already
- * shortened the setting, that rescue puts it back.
+ * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call changes nothing, and only returns the rescue
+ * with the setting's original value. The caller has to store that value, so that the setting can be put back later. If the rescue of
+ * another timeline has already shortened the setting, the other rescue puts the setting back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;

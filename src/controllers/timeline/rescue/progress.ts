@@ -63,8 +63,8 @@ const POLL_MS_EACH = 20;
  */
 const RESTART_POLL_MS_EACH = 100;
 /**
- * If a phase of a rescue lasts longer than this, the status asks a person to look at it. The rescues of other timelines then stop delaying
- * their pod restarts, which they do in order to share one restart with this rescue.
+ * If a phase of a rescue lasts longer than this, the status asks a person to look at the rescue. The rescues of other timelines then also
+ * stop waiting for this rescue. They normally wait so that one pod restart can serve all rescues.
  */
 const PHASE_MS_MAX = 3 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
@@ -80,8 +80,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // If the status offers nothing but the rescue, its message describes the loss, instead of saying why an ordinary recovery is blocked.
-  // That includes the case in which `force-donor` would work too, because the status never offers `force-donor` beside a rescue.
+  // If the rescue is the only way forward that the status offers, the status message describes the loss, instead of saying why an ordinary
+  // recovery is blocked. The rescue also counts as the only way if `force-donor` would work, because the status never offers both.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -140,8 +140,8 @@ export function inProgress(
 }
 
 /**
- * The timeline's new baseline, if this phase of the rescue sets one. If two histories were in conflict, the person's decision has chosen
- * the one that the plan proposed.
+ * The timeline's new baseline, if this phase of the rescue sets a new one. If two histories were in conflict, the new baseline has the
+ * history that the plan proposed, because the person has agreed to that plan.
  */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
@@ -240,8 +240,8 @@ function isOverdue(input: RescueInput, rescue: Rescue): boolean {
 }
 
 /**
- * Whether this rescue will soon need a pod's restart. The rescues of other timelines then delay their restarts, so that one restart serves
- * them all. False for a branch that waits for its ancestor's rescue, because the two rescues would otherwise wait for each other.
+ * Whether this rescue will soon need to restart a pod. The rescues of other timelines then delay their own restarts, so that one restart
+ * serves all rescues. False for a branch that waits for its ancestor's rescue, because the two rescues would otherwise wait for each other.
  */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');

@@ -191,8 +191,8 @@ function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefine
 }
 
 /**
- * Whether `autoRescue` may start a rescue. It may not while the annotation `safekeeper.dev/rescue` says `cancel`, or has a value that
- * cannot be parsed. That holds even for an old annotation that a GitOps tool has put back.
+ * Whether `autoRescue` may start a rescue. No rescue starts automatically while the annotation `safekeeper.dev/rescue` says `cancel`, or
+ * has a value that cannot be parsed. Even an old annotation that a GitOps tool has put back prevents the start.
  */
 function allowsAutoRescue({ cluster, object }: Observed): boolean {
   const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
@@ -200,8 +200,8 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the rescue's plan, and compares the person's annotation with it. An annotation that names another plan is marked as handled, so
- * that it cannot start a later plan. In that case the plan is made a second time, because its id is derived from the last handled
+ * Makes the rescue's plan, and compares the person's annotation with the plan. An annotation that names another plan is marked as handled,
+ * so that it cannot start a later plan. The plan is then made a second time, because the plan's id is derived from the last handled
  * annotation.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
@@ -216,9 +216,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. It may list a branch as lost only because a crashed pageserver had not yet read up to the
- * branch point again. If the baseline shows a second history, the next plan would inherit that mistake. So in that case a branch stays
- * listed only if it is also stored as lost in `BranchFacts`.
+ * The stored plan, as input for the next plan. The stored plan may wrongly list a branch as lost, because a crashed pageserver had not yet
+ * read up to the branch point again. If the baseline shows a second history, the next plan inherits the list, and would keep the mistake.
+ * So in that case a branch stays listed only if `BranchFacts` also has the branch as lost.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -249,8 +249,8 @@ function entryOf(
 }
 
 /**
- * The step that a rescue may take although `veto`, such as a pause, forbids it to go on. Even then the rescue undoes its temporary changes,
- * and a person can cancel it.
+ * The step that a rescue may take while `veto`, such as a pause, forbids the rescue to go on. Despite a veto, the rescue undoes its
+ * temporary changes, and a person can cancel the rescue. An operator that is not the leader takes no step at all.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

@@ -30,9 +30,10 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 }
 
 /**
- * Whether the pod may have a replica of this timeline in quarantine that the operator does not know of. That is possible if the pod has no
- * `restore`, or if the list of sealed timelines that `restore` reports was truncated. That list begins with the timelines that have a
- * replica in quarantine. So if the last listed timeline has no replica in quarantine, neither has any timeline that was left out.
+ * Whether the pod may have a replica of this timeline in quarantine that the operator does not know of. That is possible in two cases:
+ * - The pod has no `restore`.
+ * - `restore` has reported a truncated list of sealed timelines, and the last listed timeline has a replica in quarantine. Timelines with a
+ *   replica in quarantine are listed first, so only then can the timelines that were left out have one too.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

@@ -50,8 +50,8 @@ export async function findTimes(
 }
 
 /**
- * Whether this range of replaced WAL is all that the plan gives up. If it is not, the plan also or instead gives up the WAL that replaced
- * the range, and the time of the last lost commit is not known.
+ * Whether the plan gives up exactly this range of replaced WAL. Otherwise the plan gives up the newer WAL that replaced the range, in
+ * addition to the range or instead of it. The time of the last lost commit is then not known.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
