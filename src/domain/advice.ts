@@ -28,9 +28,12 @@ export interface Alarm {
 export type Action = Verb | KubectlAction | OtherAction;
 
 type Verb =
-  /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
+  /**
+   * Restarts a safekeeper's pod. Advise this only if `blockersOf` finds no reason against the restart. `safekeeper` is an
+   * id, or the name of a pod.
+   */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
-  /** Advise `RepairAll` only where `planRestartOfAll` allows it. */
+  /** Restarts all safekeepers at once. Advise this only if `planRestartOfAll` allows that restart. */
   | { readonly kind: 'RepairAll' }
   | { readonly kind: 'RepairReplica'; readonly safekeeper: string; readonly timeline: string }
   /** Gives the safekeeper a new disk, although the old one may have the last copy of commits. */
@@ -80,7 +83,10 @@ type OtherAction =
    */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
-/** A command line without the program's name and without the flags that select a Kubernetes cluster. Both come from a {@link Reader}. */
+/**
+ * A command line without the program's name and without the flags that select a Kubernetes cluster. The name and the flags are added
+ * later, from a {@link Reader}.
+ */
 export interface Invocation {
   readonly program: 'Kubectl' | 'Plugin' | 'Decode';
   readonly args: string[];
@@ -106,9 +112,7 @@ export interface Address extends Reader {
   readonly timeline?: Readonly<Record<keyof TenantTimelineId, string>> | undefined;
 }
 
-/**
- * The address without a namespace, for programs that know nothing of Kubernetes: the library, `restore` and `inspect`.
- */
+/** An {@link Address} that names no namespace, for programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
 export const ANYWHERE: Address = { namespace: undefined };
 
 export const DELETE_REPLICA: Action = { kind: 'Request', method: 'DELETE', rest: '?only_local=true' };

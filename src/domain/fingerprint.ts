@@ -27,8 +27,8 @@ export type Continuity = 'Yes' | 'No' | 'Unknown';
 export const WINDOW_BYTES = 64n * 1024n;
 
 /**
- * The length of a digest. The ledger stores one for each timeline, so it is only long enough to make an accidental
- * match unlikely.
+ * The length of a fingerprint's digest. The ledger stores a digest for each timeline, so digests are kept short: just long enough to make
+ * an accidental match unlikely.
  */
 export const DIGEST_HEX_DIGITS = 12;
 
@@ -36,7 +36,10 @@ export const DIGEST_HEX_DIGITS = 12;
 export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
-  /** Set only if `timeUs` comes from a pageserver: the latest commit time that the pageserver has for the WAL before this commit. */
+  /**
+   * The latest commit time that the pageserver has for the WAL before the replica's commit. Set only if `timeUs` comes from a pageserver,
+   * and is later than the time of the replica's commit.
+   */
   readonly earlierUs?: bigint | undefined;
 }
 
@@ -60,9 +63,10 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known || 'digest' in read) return 'Unknown';
   // Both values are timestamps from commit records, so the same commit has exactly the same time in both places.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // `known` is the pageserver's latest commit time. If it is later than the time of the replica's commit, the histories need not differ:
-  // commit times are not strictly in WAL order, so an earlier WAL record may have the later time. In that case the pageserver had that time
-  // before the compared commit already, and `earlierUs` equals `timeUs`.
+  // The times differ. `known` is the pageserver's latest commit time, and `read` is the time of the replica's commit.
+  // - If the replica's time is later, the pageserver lacks that commit, so the histories differ.
+  // - If the pageserver's time is later, that time may belong to an earlier WAL record, because commit times are not strictly in WAL order.
+  //   `earlierUs` then equals `timeUs`. So the histories are known to differ only if these two fields differ.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
@@ -79,8 +83,9 @@ export function lastUpTo(endLsn: Lsn, all: ReadonlyArray<Fingerprint | undefined
 }
 
 /**
- * The result of a test whether a replica and the pageserver have the same history: does the pageserver have the replica's last commit
- * before `askedLsn`? `askedLsn` is the pageserver's position, or the end of the replica's WAL if that is earlier.
+ * The result of a test whether a replica and the pageserver have the same history. The test takes the replica's last commit before
+ * `askedLsn`, and checks that the pageserver has that commit too. `askedLsn` is the pageserver's position or the end of the
+ * replica's WAL, whichever is earlier.
  */
 export interface SharedCommit {
   readonly continuity: Continuity;

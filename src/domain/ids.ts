@@ -35,8 +35,8 @@ export const TYPED_ID_PATTERN = '(?:\\\\x)?[0-9a-f]{32}|[0-9a-f]{8}(?:-[0-9a-f]{
 const TYPED_ID = new RegExp(`^\\s*(?:${TYPED_ID_PATTERN})\\s*$`, 'i');
 
 /**
- * Returns the hex digits of an id that matches {@link TYPED_ID_PATTERN}, and any other text unchanged. Do not use it
- * for directory names and requests, which allow only one form.
+ * Returns the hex digits of an id that matches {@link TYPED_ID_PATTERN}. Any other text is returned unchanged. Do not use this function for
+ * ids in directory names and requests, where only plain hex digits are valid.
  */
 export function idDigits(typed: string): string {
   return TYPED_ID.test(typed) ? typed.replaceAll(/[^0-9a-f]/gi, '') : typed;

@@ -17,7 +17,7 @@ export interface ReplicaStatus extends LogPosition {
   readonly computes: number;
   /** The safekeepers that this one knows to have the timeline, including itself. Empty without a storage broker. */
   readonly peers?: readonly SafekeeperId[];
-  /** Where computes reach these safekeepers, as `host:port`. */
+  /** For each safekeeper in `peers`, the `host:port` at which computes reach that safekeeper. */
   readonly pgAddresses?: ReadonlyMap<SafekeeperId, string>;
   /** The size of a WAL segment in bytes. */
   readonly walSegmentSize: number;
@@ -64,8 +64,8 @@ export type Answer =
       /** Set if the response came from `restore`, because the safekeeper has not started yet. */
       readonly isRestoring?: true;
       /**
-       * Set if the safekeeper had the replica, and only its container has restarted since. Init containers do not run
-       * then, so `restore` has not checked the disk.
+       * Set if the safekeeper had the replica, and since then its container has restarted but its pod has not. Kubernetes runs no init
+       * containers when only a container restarts, so `restore` has not checked the disk.
        */
       readonly hasSkippedRestore?: true;
       /** Set if the safekeeper's actual response was "deleted". It counts as "not found", because a rescue has excluded the safekeeper. */
@@ -131,7 +131,8 @@ export type DiskEvidence =
       /** The files are there, but have wrong bytes. */
       readonly differs?: true;
       /**
-       * Set if remote storage has these segments. This member may have uploaded them, so they may be damaged there too.
+       * Set if remote storage has the segments that are bad on this member. The uploaded segments may be damaged too, because this member
+       * may have uploaded them.
        */
       readonly isUploaded?: boolean;
     }
@@ -161,8 +162,8 @@ export interface Placement {
 }
 
 /**
- * What the storage controller says about whether a timeline belongs on a safekeeper. It is asked after the loss was
- * seen ("No resurrection" in docs/internals/recovery.md). `Deleted` means that the tenant no longer has the timeline.
+ * What the storage controller says about whether a timeline belongs on a safekeeper. The controller is asked after the loss of the replica
+ * was seen ("No resurrection" in docs/internals/recovery.md). `Deleted` means that the tenant no longer has the timeline.
  */
 export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | Placement;
 
@@ -172,7 +173,10 @@ export interface Evidence {
   readonly spaces: ReadonlyMap<SafekeeperId, SpaceEvidence>;
   /** When each safekeeper's process started; `NotOffered` if the safekeeper does not report that. */
   readonly processes: ReadonlyMap<SafekeeperId, ProcessStart | 'NotOffered'>;
-  /** The storage controller's answer for each safekeeper. A missing entry means that it was not asked yet. */
+  /**
+   * For each safekeeper, whether the timeline belongs there according to the storage controller. An entry is missing until the controller
+   * has been asked about that safekeeper.
+   */
   readonly ownership: ReadonlyMap<SafekeeperId, OwnershipEvidence> | 'NotConfigured';
 }
 

@@ -55,8 +55,8 @@ export function maxTerm(a: Term, b: Term): Term {
 const TERMS_PER_SECOND = 1024n;
 
 /**
- * The term of a new fence. It grows with the time of day, so that the later of two operators' fences has the higher term, without
- * any coordination.
+ * The term of a new fence. The term grows with the time of day. So if two operators each raise a fence, the later fence has the higher
+ * term, and the operators need no coordination.
  */
 export function fenceTerm(highest: Term, wallTimeMs: number): Term {
   const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));

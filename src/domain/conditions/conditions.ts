@@ -44,7 +44,7 @@ export type Outcome =
       readonly isPlanned?: boolean;
       readonly repairCause?: RepairCause;
     })
-  /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
+  /** Only a restart or a person can solve the problem. With `isRepairing` the operator restarts the pod itself, so no person is needed. */
   | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean; readonly repairCause?: RepairCause })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
   /** The timeline cannot go on under its id, and was given up. */
@@ -86,7 +86,7 @@ interface OutcomeVerdict extends Verdict {
   readonly event: Reason | undefined;
 }
 
-/** The Kubernetes event for each reason to wait. `RetryBackoff` has none, because the failed attempt has already caused one. */
+/** The Kubernetes event for each reason to wait. `RetryBackoff` has no event, because the failed attempt has already published one. */
 const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
   GracePeriod: 'ReplicaLost',
   WaitingForWitnesses: 'ReplicaUnreachable',

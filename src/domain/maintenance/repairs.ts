@@ -29,7 +29,8 @@ export function findRepairs(
   isBraked = false,
   isByPerson = false,
 ): Map<number, { timelines: string[]; cause: Reason | undefined }> {
-  // Delay a rescue's restart while another rescue is about to need one too, because one restart can serve them all.
+  // Delay the restart for one timeline's rescue while another timeline's rescue will soon need a restart too. A single restart
+  // can then serve both rescues.
   const isGathering = records.some(({ verdict }) => verdict?.rescue === 'Preparing');
   const allowed = records.filter(({ verdict }) => {
     if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
@@ -41,8 +42,8 @@ export function findRepairs(
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
   const bringsQuorum = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
-  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart, because `restore` may then
-  // replace any of its replicas.
+  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart. After the restart, `restore` may replace any
+  // replica on that safekeeper.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
   const wanted = new Set([
@@ -50,8 +51,9 @@ export function findRepairs(
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
-  // If two safekeepers have bad replicas of different timelines, each is needed for the quorum of the other's timeline, so neither could
-  // ever be restarted. To break that deadlock, one restart is allowed although it pauses commits.
+  // Repairs can deadlock. For example, safekeeper 1 has a bad replica of timeline A, and safekeeper 2 of timeline B. Then B needs
+  // safekeeper 1 for its quorum, and A needs safekeeper 2, so neither safekeeper could ever be restarted. To break the deadlock, one
+  // restart is allowed although it pauses commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
@@ -66,7 +68,8 @@ export function findRepairs(
   return new Map(
     [...spare, ...deadlocked].map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
-      // Report any other cause before `ReplicaStuck`, because `restore` may find nothing to replace in a stuck replica.
+      // If the timelines need the restart for different reasons, prefer any reason to `ReplicaStuck`. `restore` may find nothing to
+      // replace in a stuck replica.
       const causes = own.map(({ verdict }) => causeOf(verdict));
       const cause = isForRescue(id) ? 'Rescuing' : (causes.find((each) => each !== 'ReplicaStuck') ?? causes[0]);
       return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];
@@ -82,8 +85,9 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether `id` awaits a repair, and all other members are intact and keep up with the compute. The timeline may need `id` even so, for
- * example if it has only two members. Waiting would never change that, so the repair may go ahead.
+ * Whether safekeeper `id` awaits a repair, and all other members are intact and keep up with the compute. The repair may then
+ * go ahead even if the quorum needs `id`, as in a timeline with only two members. Waiting would not help, because the other
+ * members cannot get any healthier.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -95,17 +99,18 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's rescue needs a restart of `id`, and waiting for a spare member would be pointless. There are two cases. In the
- * first, the rescue has given up another member, so no spare member will come. In the second, the restart creates a seed (a new replica
- * without WAL), which cannot lose anything because it never replaces later WAL.
+ * Whether the timeline's rescue needs a restart of safekeeper `id`, and may have that restart even though the quorum needs
+ * `id`. There are two such cases:
+ * - The rescue has given up another member. Waiting for enough other members would then never end.
+ * - The restart creates a seed (a new replica without WAL). That cannot lose a commit, because a seed never replaces later WAL.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
 /**
- * Whether `id` has the surviving replica, and nobody has decided on a rescue yet. Such a safekeeper must not stop,
- * because only replicas that lack commits would be left to elect a leader.
+ * Whether safekeeper `id` has an intact replica or the best remaining one, and nobody has decided on a rescue yet. After a lost quorum that
+ * safekeeper must not stop, because a compute could then be elected by replicas that all lack commits.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
@@ -115,8 +120,10 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether the timeline waits for a person to decide on a rescue, and its bad replicas could elect a leader while
- * `survivor` is down. Rescues of other timelines must then not restart that safekeeper before the decision.
+ * Whether both of these hold:
+ * - The timeline waits for a person to decide on a rescue.
+ * - While safekeeper `survivor` is down, the timeline's bad replicas would be enough to elect a compute.
+ * Until the person has decided, `survivor` must then not be restarted, not even for the rescue of another timeline.
  */
 function awaitsDecision(
   { verdict }: JudgedTimeline,
@@ -133,8 +140,8 @@ function awaitsDecision(
 }
 
 /**
- * Whether `id` has the only hollow replica of a timeline without a quorum. Restarting `id` is then safe: only the hollow
- * replica's vote could lose commits, and it cannot vote while it is stopped.
+ * Whether the timeline has lost its quorum, and safekeeper `id` has the timeline's only hollow replica. Restarting `id` is then safe. Only
+ * the vote of the hollow replica could lose commits, and a stopped safekeeper cannot vote.
  */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,
@@ -158,7 +165,10 @@ function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
   return !isStale && quorumOf(verdict) === 'False';
 }
 
-/** Whether the safekeeper's repair is deadlocked: it waits for another timeline that cannot be healed first. */
+/**
+ * Whether the safekeeper's repair is deadlocked: another timeline needs this safekeeper for its quorum, and that other
+ * timeline cannot be healed first.
+ */
 export function isRepairBlocked(
   records: readonly JudgedTimeline[],
   id: SafekeeperId,
@@ -182,9 +192,9 @@ export function isRepairBlocked(
 }
 
 /**
- * Whether any one safekeeper could stop without a risk, once the timelines that lack a replica have no computes. Without
- * a compute there is no election in which a hollow replica could vote. It is false while any quorum is lost, because a
- * compute may then have the last copy of commits.
+ * Whether a single safekeeper could be stopped without a risk, if a person first stops the computes of all timelines that lack a replica.
+ * Without a compute there is no election, so a hollow replica cannot vote. The result is false while any timeline has lost its quorum,
+ * because that timeline's compute may have the last copy of commits.
  */
 export function isSafeWithoutComputes(
   records: readonly JudgedTimeline[],
@@ -198,8 +208,8 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. Such a repair is allowed even under the storm brake, because a timeline then reports
- * `ReplicaSealed` only if a running compute is waiting with a single replica left.
+ * Whether the repair would replace a sealed replica. This repair is allowed even while the storm brake is on, because it is then always
+ * urgent. Under the brake, a timeline reports `ReplicaSealed` only if a single replica is left and a running compute waits to commit.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;

@@ -14,12 +14,12 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
- * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. That is so if it is sealed on each of them,
- * and its other members are too few to commit.
+ * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. Two conditions must hold: the timeline is sealed
+ * on each of its members in `group`, and the members without a seal are too few to commit.
  *
- * Replicas that are bad in any other way do not qualify, because the pods would then wait for each other. Each `restore` creates its seed
- * only when its peers have answered. A peer that is itself still in `restore` answers "not found" for a sealed timeline, but gives no
- * answer if it has a replica.
+ * The replicas in `group` must be sealed, and not bad in some other way, or the restarted pods would wait for each other. The reason is
+ * that `restore` creates a seed only after its peers have answered. A peer that is itself still in `restore` answers "not found" for a
+ * sealed timeline, but gives no answer for a timeline of which it has a replica.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

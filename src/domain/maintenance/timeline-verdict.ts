@@ -51,8 +51,8 @@ export interface TimelineVerdict {
   /** Set if a person has accepted that the repair may lose commits: the id of that decision, which is passed on to `restore`. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of a person's decision to accept lost commits, while that decision is being carried out. It stays set while the member to be
-   * repaired is unreachable. The roster, which instructs `restore`, must not name any other decision.
+   * The id of a person's decision to accept lost commits, while that decision is being carried out. The id stays set even while the member
+   * to be repaired is unreachable. This is the only decision that the pod's roster may pass on to `restore` for this timeline.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -63,13 +63,16 @@ export interface TimelineVerdict {
   /** The members on which the rescue has yet to create a seed. Set only if the order of these members does not matter. */
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
-  /** Set if this timeline branches off WAL that a rescue of its ancestor has given up: the id of that rescue. */
+  /** The id of a rescue of this timeline's ancestor. Set only if that rescue has given up the WAL at this timeline's branch point. */
   readonly lostWith?: string | undefined;
   /** The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
-  /** The members that have the WAL which a rescue would keep. If it would keep none, the most advanced members. They may be hollow. */
+  /**
+   * The members that have the WAL which a rescue would keep. If a rescue would keep no replica's WAL, these are the most advanced members.
+   * In both cases their replicas may be hollow.
+   */
   readonly survivors?: readonly number[] | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
@@ -81,8 +84,8 @@ export interface TimelineVerdict {
 }
 
 /**
- * The members that commits can count on: witnesses that keep up with the compute. Every decision to stop a safekeeper
- * rests on this.
+ * The members that commits can count on: witnesses that keep up with the compute. Every decision to stop a
+ * safekeeper is based on this list.
  */
 export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids {
   return witnesses.filter((id) => !detached.includes(id));

@@ -29,9 +29,12 @@ export interface Grace {
 }
 
 /**
- * Recognizes a timeline that only seems to have lost its quorum, because it was never seen on the safekeepers that lack it: its
- * id may be wrong, or it is just being created. Returns the outcome to report instead, or undefined for a real loss. `isNamed`
- * says that the storage controller or a pageserver lists the timeline. `wasListed` says that a safekeeper once listed it.
+ * Recognizes a timeline that only seems to have lost its quorum: the safekeepers that lack the timeline were never seen to have it.
+ * The timeline's id may be mistyped, or the timeline is just being created. Returns the outcome to report in place of the lost
+ * quorum, or undefined for a real loss.
+ *
+ * `isNamed` says that the storage controller or a pageserver lists the timeline. `wasListed` says that a
+ * safekeeper once listed the timeline.
  */
 export function judgeNeverComplete(
   { reason }: Blocked,
@@ -85,9 +88,10 @@ export interface Whereabouts {
 }
 
 /**
- * Whether the operator may forget the timeline. That requires that no safekeeper has it. In addition, either it was
- * deleted, or it has no SafekeeperTimeline and was never on any of the current safekeepers. A timeline that is missing
- * for any other reason raises an alarm.
+ * Whether the operator may forget the timeline. That is allowed only if no safekeeper has the timeline, and one of these holds:
+ * - The timeline was deleted.
+ * - The timeline has no SafekeeperTimeline, and was never on any of the current safekeepers.
+ * A timeline that is missing for any other reason raises an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
   const mayHaveIt = ({ id, state, status }: Replica) =>
@@ -104,18 +108,18 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline. The storage controller's list of timelines is not enough to prove a deletion, because the
-   * controller lists only the timelines that it manages.
+   * A safekeeper that still has the timeline, if there is one. The storage controller is then asked whether the timeline was deleted. Being
+   * absent from the controller's list does not prove a deletion, because that list has only the timelines that the controller manages.
    */
   readonly holder: SafekeeperId | undefined;
-  /** The storage controller's responses from before this time do not count. */
+  /** Use only responses that the storage controller gave after this time. */
   readonly sinceMs: number;
 }
 
 /**
- * The request to send to the storage controller before a loss raises an alarm, or undefined if none is needed. The
- * request finds out whether the timeline was deleted: safekeepers forget deletions, but the controller does not.
- * Without generations the controller does not even tell the safekeepers of a deletion.
+ * The request that asks the storage controller whether the timeline was deleted; undefined if there is no need to ask. The request is sent
+ * before missing replicas raise an alarm. The safekeepers' responses are not enough, because safekeepers forget deletions. For a timeline
+ * without generations, the controller does not even tell the safekeepers of a deletion.
  */
 export function deletionQuery(
   reads: Observation,

@@ -10,8 +10,8 @@ import type { Replica } from '../replicas/replica-state.ts';
 // docs/internals/recovery.md).
 
 /**
- * The safekeepers that report the timeline as deleted, now or at an earlier read. A safekeeper is left out if the timeline has merely
- * moved away from it, or if it has the timeline again.
+ * The safekeepers that report the timeline as deleted, now or at an earlier read. Two kinds of safekeepers are left out: those from which
+ * the timeline has merely moved away, and those that have the timeline again.
  */
 export function deletersOf(
   remembered: readonly SafekeeperId[],
@@ -49,10 +49,10 @@ export function planDeletion(
 }
 
 /**
- * Corrects the responses "deleted" and "not found" by what was seen before. "Not found" becomes "deleted" if the
- * safekeeper said so earlier, because a restart makes it forget deletions. "Deleted" becomes "not found" if the
- * safekeeper was excluded from the timeline and has been added again. That is safe: if the tombstone is from a real
- * deletion, the safekeeper refuses the copy.
+ * Corrects the responses "deleted" and "not found", using what the operator has seen before.
+ * - "Not found" becomes "deleted" if the same safekeeper has responded "deleted" earlier. A safekeeper forgets deletions when it restarts.
+ * - "Deleted" becomes "not found" if the safekeeper was excluded from the timeline and has been added again. A mistake here is harmless: if
+ *   the timeline was really deleted, the safekeeper's tombstone makes the safekeeper refuse the copy.
  */
 export function withTombstones(
   observation: Observation,
@@ -74,13 +74,14 @@ export function withTombstones(
   // While no replica responds, the last configuration that was seen names the members.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
-  // A member may respond "deleted" merely because an earlier migration excluded it. That explanation is accepted only if no other member
-  // responds "deleted". It is not accepted at the first read of a timeline, when the earlier members are unknown.
+  // A member may respond "deleted" merely because an earlier migration excluded that member. Assume so only if no other member responds
+  // "deleted". Never assume so at the first read of a timeline, because the earlier members are unknown then.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
-  // An exclusion is possible only if the members have ever changed, which a generation above 1 shows. The baseline's generation counts too,
-  // because the replicas may have been rolled back. A rescue resets the baseline's generation, so after a rescue a change is assumed.
+  // A safekeeper can have been excluded only if the members have ever changed, that is, if the generation is above 1. Check the baseline's
+  // generation too, because the replicas may have been rolled back to an older generation. A rescue resets the baseline's generation, so
+  // after a rescue assume that the members have changed.
   const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
     hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);

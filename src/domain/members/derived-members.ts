@@ -45,8 +45,8 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 }
 
 /**
- * Looks for evidence that `spec.members` is out of date, because a safekeeper outside that list takes part in the timeline, or may do so.
- * A replica that was merely left over when the timeline moved is no such evidence, because it has no WAL that the members lack.
+ * Looks for evidence that `spec.members` is out of date: a safekeeper outside that list is, or may be, in use for the timeline. A replica
+ * that was merely left over when the timeline moved is no evidence, because a leftover replica has no WAL that the members lack.
  */
 function contradiction(
   declared: readonly SafekeeperId[],
@@ -87,9 +87,8 @@ function contradiction(
 }
 
 /**
- * Derives the members from a connected compute, which connects to all members and creates the timeline again on one
- * that lost it. So three safekeepers with a compute are the members if every other safekeeper responds that it does not
- * have the timeline.
+ * Derives the members from a compute's connections. A compute connects to all members, and creates the timeline again on any member that
+ * has lost it. So if three safekeepers have a compute, and every other safekeeper responds "not found", those three are the members.
  */
 function fromCompute(
   observation: Observation,
@@ -109,8 +108,8 @@ function fromCompute(
 }
 
 /**
- * Takes the members that the timeline had when it last had all its replicas. They stay valid when safekeepers are added to the cluster,
- * unless a safekeeper outside that set has the timeline.
+ * Takes the members from the last time at which the timeline had all its replicas. That list stays valid when safekeepers are added to the
+ * cluster, unless a safekeeper outside the list has the timeline.
  */
 function fromMemory(
   { lastWhole = [], unlisted = [], cluster, replacements }: MemberSources,
@@ -118,8 +117,8 @@ function fromMemory(
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
   const members = plainMembers(lastWhole);
-  // If only one or two members were seen, there may really be three: the third may have lost its replica before it was
-  // added to the cluster.
+  // If only one or two members were seen, there may really be three. The third safekeeper may have lost its replica first, and been added
+  // to the SafekeeperCluster only later.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {

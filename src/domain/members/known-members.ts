@@ -9,23 +9,24 @@ export interface Listing {
   readonly isReported: boolean;
   readonly hasGeneration: boolean | undefined;
   /**
-   * Whether all safekeepers in `listedBy` have the same WAL, or all have a compute. In that case none of them has a
-   * replica that is merely left over from a move.
+   * Whether all safekeepers in `listedBy` have the same WAL, or all have a compute. If so, all their replicas are in use, and none is
+   * merely left over from a move of the timeline to other safekeepers.
    */
   readonly isInStep?: boolean;
 }
 
 /**
- * The members of a timeline without a configuration, if the safekeepers that have it leave no doubt. `memberSets` are
- * the sets of members that the operator has seen; `everybody` is the whole cluster, if all of it has responded.
+ * The members of a timeline without a membership configuration, derived from which safekeepers list the timeline; undefined if there is any
+ * doubt. `memberSets` are the sets of members that the operator has seen. `everybody` names all safekeepers of the cluster, and is
+ * undefined unless all have responded.
  */
 export function knownMembers(
   { listedBy, isReported, hasGeneration, isInStep }: Listing,
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  // The match with `memberSets` does not require `isReported`: a peer whose disk is being refilled lists its timelines, but does not report
-  // their positions and computes.
+  // To pick one of `memberSets`, the peers' lists of timelines are enough, so `isReported` is not checked here. A peer whose disk is being
+  // refilled lists its timelines, but does not report their positions and computes.
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;

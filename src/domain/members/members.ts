@@ -13,13 +13,13 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members according to the last response of any replica. They are used only while no replica responds. That is
-   * safe, because nothing can be copied then.
+   * The members as they were known when a replica last responded. This list is used only while no replica responds. An outdated list does
+   * no harm then, because there is no replica to copy.
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
-   * Whether a rescue is replacing all replicas, which also removes the configuration that named the members. `lastKnown` is then
-   * used even though replicas respond.
+   * Whether a rescue is replacing all replicas. The membership configuration disappears with the old replicas, so the members are then
+   * taken from `lastKnown`, even though replicas respond.
    */
   readonly isReseeded?: boolean;
   /** The members as the storage controller stores them, if a rescue has asked for them. They are used only while `isReseeded` is set. */
@@ -38,7 +38,7 @@ export interface MemberSources {
   readonly former?: readonly SafekeeperId[];
   /** Whether the successors of the `former` members have ever had the timeline. */
   readonly hasMoved?: boolean;
-  /** Safekeepers that have responded "deleted", which they forget when they restart. */
+  /** Safekeepers that have responded "deleted". The operator remembers them, because a safekeeper forgets deletions when it restarts. */
   readonly deletedOn?: readonly SafekeeperId[];
   /** Whether a cluster of only one or two safekeepers may be assumed to be complete. False while peers are still being discovered. */
   readonly allowsSmallCluster?: boolean;
@@ -59,8 +59,8 @@ export interface Members {
    */
   readonly unseeded?: readonly SafekeeperId[];
   /**
-   * Members that were replaced. None of them may ever run again, because computes with the old list of safekeepers
-   * would still use it.
+   * Members that were replaced. A replaced safekeeper must never run again, because computes with the old list of
+   * safekeepers would still use it.
    */
   readonly former?: readonly SafekeeperId[];
 }

@@ -18,9 +18,9 @@ export interface MissedMembership {
 }
 
 /**
- * Finds members that have missed the final configuration of a change of members. The storage controller sends that
- * configuration only until a majority has it, and never again, even if the change is repeated. Undefined while a change
- * is under way, because the controller is then still sending configurations.
+ * Finds members that have missed the final configuration of a migration. The storage controller stops sending that configuration once a
+ * majority has it, and does not send it again even if the migration is repeated. Returns undefined while a migration is under way, because
+ * the controller is then still sending configurations.
  */
 export function missedMembership(
   observation: Observation,

@@ -8,8 +8,8 @@ import type { Replacements } from './replacement.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * The most migrations that run at once. If a member is dead, each migration takes the storage controller 8 to 15 s, most of it
- * waiting. When many begin together, the controller's database refuses some of them.
+ * The most migrations that run at once. If a member is dead, the storage controller needs 8 to 15 s for each migration, mostly to wait. But
+ * when many migrations begin together, the controller's database refuses some of them.
  */
 export const MIGRATIONS_MAX = 8;
 
@@ -33,11 +33,12 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that this change removes from the timeline. They should be reachable during the change. Otherwise the storage controller
-   * later sends them a deletion of the timeline. That also deletes the timeline's WAL in remote storage, which the members still need.
+   * Safekeepers that this change removes from the timeline. They should be reachable during the change. If one is unreachable, the storage
+   * controller later tells that safekeeper to delete the timeline. The safekeeper then also deletes the timeline's WAL in remote storage,
+   * which the members still need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
-  /** The safekeepers of `givenUpBy` that do not respond now, but may return. */
+  /** The safekeepers that this change removes from the timeline (`givenUpBy`), and that do not respond now but may return. */
   readonly absent: readonly SafekeeperId[];
 }
 
@@ -63,10 +64,10 @@ export interface MigrationInput {
 }
 
 /**
- * The next migration that `replacements` asks for, in a timeline with a membership configuration. A change that was
- * begun is always continued: until it ends, every commit needs a majority of both the old and the new members. Even
- * when the safekeepers have the final configuration, the request is repeated until it succeeds, because computes may
- * not know the new members yet.
+ * The next migration that `replacements` asks for, in a timeline with a membership configuration. A migration that the operator has
+ * begun is always finished or aborted, because until then every commit needs a majority of both the old and the new members. The
+ * request to the storage controller is repeated until it succeeds, even if the safekeepers have the final configuration already,
+ * because computes may not know the new members yet.
  */
 export function planMigration(input: MigrationInput): Migration | undefined {
   const { members, replacements, begun } = input;
@@ -90,8 +91,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const successor = replacements.get(leaving);
     if (successor !== undefined && next.includes(successor)) {
       const empty = added.filter((id) => !input.isUntouched(id));
-      // Too few of the new members are intact for a recovery. Abort the migration, so that only the old members count, and their lost
-      // replicas can be restored. After that the migration begins again.
+      // Too few of the new members are intact for a recovery. Abort the migration: then only the old members count, and a recovery can
+      // restore any replica that an old member has lost. After that the migration begins again.
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
@@ -100,8 +101,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
-  // The safekeepers have the final configuration, but the storage controller has not confirmed it, so repeat the request. The safekeepers
-  // in `moved` have left the timeline, and any of them may still have its old replica.
+  // The safekeepers have the final configuration, but the storage controller has not confirmed the migration, so request the migration
+  // again. The safekeepers in `moved` have left the timeline, and may still have their old replicas.
   if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
   for (const [leaving, successor] of replacements) {
     if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;
@@ -128,9 +129,10 @@ export function laggardsOf({ kind, target }: Migration, replicas: readonly Repli
 }
 
 /**
- * The safekeepers of `givenUpBy` that still have a replica, although a finished change has removed them from the
- * timeline. Empty while those replicas may still be needed: a current member lacks its replica, or the leftover
- * replicas know of commits that no majority of the members has.
+ * The former members that still have a replica after a finished migration. `givenUpBy` are the safekeepers that the migration has removed
+ * from the timeline. A leftover replica is not returned while it may still be needed, which is so in two cases:
+ * - A current member is unreachable, or has no intact replica.
+ * - The leftover replica knows of commits that no majority of the current members has.
  */
 export function leftBehind(
   givenUpBy: readonly SafekeeperId[],

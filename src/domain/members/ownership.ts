@@ -83,7 +83,8 @@ function objectionByPlacement(
   placement: Placement,
 ): Plan | undefined {
   const seen = Math.max(0, ...replicas.map(({ status }) => status?.membership.generation ?? 0));
-  // Ignore generation 1: the controller also gives it to imported timelines, whose safekeepers have no configuration.
+  // Generation 1 does not show a change of members. The storage controller also assigns generation 1 to imported timelines, whose
+  // safekeepers have no membership configuration.
   if (placement.generation > Math.max(seen, 1)) {
     const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of that change yet (generation ${placement.generation} instead of ${seen}).`;
     return planPendingMembership(input, members, replicas, message, unknownChange(replicas, placement));

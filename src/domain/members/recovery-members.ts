@@ -37,9 +37,9 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The members according to the storage controller, for a rescue that creates all replicas anew. They are needed if no replica has the
- * controller's configuration, because old disks and the operator's stored facts may then name the members from before a migration.
- * Undefined while a former member may still have a replica (see {@link findFormerHolder}).
+ * The members according to the storage controller, for a rescue that creates all replicas anew. The rescue needs this list if no replica
+ * has the controller's membership configuration. Old disks, and what the operator has stored, may then still name the members from before a
+ * migration. Undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
   observation: Observation,
@@ -55,8 +55,9 @@ function placedMembers(
 }
 
 /**
- * A safekeeper outside `members` that has a replica, or that gives no usable response and was not given up. A rescue would not replace
- * such a replica, and the pageserver could read its WAL in place of the new replicas' WAL.
+ * Finds a safekeeper outside `members` that may still have a replica. Either the safekeeper reports a replica, or it gives no usable
+ * response and no person has given it up. A rescue would leave that replica in place, and the pageserver could then read WAL from it
+ * instead of from the new replicas.
  */
 export function findFormerHolder(
   observation: Observation,

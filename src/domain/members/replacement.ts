@@ -28,8 +28,8 @@ export interface Replaced<Some extends Sources> {
 }
 
 /**
- * Returns a message if a successor has taken the place of a replaced safekeeper, but `spec.replace` no longer says so.
- * The successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
+ * Returns a message if a successor has taken the place of a replaced safekeeper, but that pair has since been changed in `spec.replace`, or
+ * removed. The successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
  */
 export function findTakenPlace(
   observation: Observation,
@@ -73,8 +73,8 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // Skip these checks if `known` is merely the list of all safekeepers. Every successor is in that list, so each
-    // would look like a member already.
+    // Skip the following checks if the members in `known` are merely all safekeepers of the cluster. Every successor belongs to the
+    // cluster, so every successor would seem to be a member already.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {
@@ -84,8 +84,8 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and one more safekeeper, so that the timeline keeps its number of members.`;
     }
   }
-  // A safekeeper that is named in `spec.replace`, but still runs, stays a member. That holds even if other members of the timeline have
-  // been replaced already.
+  // A safekeeper that is named in `spec.replace`, but still runs, stays a member until its successor has the timeline. That holds even if
+  // other members of the timeline have been replaced already.
   const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
   const replace = (ids: readonly SafekeeperId[]) => [
     ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),

@@ -26,8 +26,8 @@ interface Causes {
   ChangeMissed: { readonly knownBy: Ids };
   /**
    * The storage controller has changed the members, but no safekeeper has the new configuration. `finished` is set if the controller
-   * regards that migration as complete. The controller then does not repeat it, even if the safekeepers have forgotten it because their
-   * disks were rolled back.
+   * regards the migration as complete. The controller never repeats a complete migration, not even if a rollback of the safekeepers' disks
+   * has undone the migration there.
    */
   ChangeUnknown: {
     readonly target: Ids;
@@ -63,8 +63,10 @@ const NOTES_ON_ORIGIN = {
 const FINISH = 'Finish or repeat the membership change';
 
 /**
- * Why a branch may begin in WAL that was given up. `UnseenAncestor`: no safekeeper has its ancestor. `Compute`: nothing proves that
- * the ancestor's compute has sent the lost WAL again. `Fork`: the ancestor has had two histories.
+ * Why it is unclear whether a branch begins in WAL that its ancestor has lost.
+ * - `UnseenAncestor`: no safekeeper has the ancestor.
+ * - `Compute`: nothing proves that the ancestor's compute has sent the lost WAL again.
+ * - `Fork`: the ancestor has had two histories.
  */
 export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Fork';
 

@@ -19,8 +19,8 @@ export interface Quote {
 /** The details that the advice needs, for each kind of cause. A field `who` has the words by which the advice names the timelines. */
 interface Causes {
   /**
-   * No operator runs. `webhook` names its webhook configuration, which may block new pods and drains meanwhile. `retry` is an annotation
-   * that makes StatefulSets and ReplicaSets try again to create their pods.
+   * No operator runs. `webhook` names the operator's webhook configuration, which may block new pods and drains until an operator runs
+   * again. `retry` is an annotation that makes StatefulSets and ReplicaSets try again to create their pods.
    */
   NoOperator: {
     readonly webhook: string | undefined;
@@ -45,8 +45,8 @@ interface Causes {
   /** The obstacle to a rescue that has not begun. */
   RescueRefused: Quote;
   /**
-   * `gone` are the safekeepers that the rescue would give up. `isDiskExpected` means that one of them may still come back with its
-   * volume, because its node reboots or its pod can move.
+   * A rescue needs a person's consent. `gone` are the safekeepers that the rescue would give up. `isDiskExpected` means that one of these
+   * safekeepers may still come back with its volume, because its node is rebooting or its pod can move to another node.
    */
   RescueNeedsConsent: {
     readonly text: string;
@@ -79,7 +79,7 @@ interface Causes {
   ComputesNeedList: { readonly count: number };
   Notice: Quote & { readonly reason: string };
   Unprotected: object;
-  /** Commits have stopped or may have stopped. This cause gives a step only if no other cause explains that. */
+  /** Commits have stopped or may have stopped. A step is advised for this only if no other cause explains the stop. */
   Unexplained: object;
 }
 
@@ -90,7 +90,7 @@ export type Cause<About = never> = {
   [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
 }[CauseKind];
 
-/** A step that may have a finished command line, taken from a stored status, in place of an `Action`. */
+/** A step whose command may be given as ready-made text, copied from a stored status, instead of as an `Action`. */
 type Quoting<Base> = Base & Pick<Quote, 'command'>;
 export type Step<About, Base = Advice> = Quoting<Base> & { readonly about?: About | undefined };
 
@@ -250,7 +250,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new list once its timeline is copied to the successor. It stays in this count until it has connected with that list`,
     },
   ],
-  // Leave this step out if the step for `ClusterStalled` is about the same condition.
+  // Give no step for the notice if a `ClusterStalled` cause has the same reason, because the advice would appear twice.
   Notice: (cause, all) =>
     all.some((each) => each.kind === 'ClusterStalled' && each.reason === cause.reason) ? [] : quote(cause),
   Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],
@@ -276,7 +276,7 @@ export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<Abo
   const [first, ...later] = ways.filter((way) => !isAlternative(way));
   return {
     caution: has(causes, 'DisksLost', 'RescueUnderWay') ? KEEP_COPIES : undefined,
-    // An alternative is never shown without a recommended step, so fall back to "bring the disk back".
+    // An alternative is never shown alone. If there are only alternatives, recommend bringing the disk back.
     recommended: first ?? (alternatives.length === 0 ? undefined : BRING_DISK_BACK),
     alternatives,
     later,

@@ -55,8 +55,8 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
 }
 
 /**
- * The steps for an outage: first the step that keeps the volume, and then an alternative, if there is one. All nodes that are down have
- * to come back, so they share a single step. That shared step is returned only for the first such outage in `all`.
+ * The steps for an outage: first the step that keeps the volume, and then an alternative, if there is one. If several outages in `all` are
+ * nodes that are down, a single step asks to bring all those nodes back. That step is returned only for the first of these outages.
  */
 export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];
@@ -83,8 +83,8 @@ function bringBack(group: readonly NodeOutage[]): Advice {
 function otherHarmlessStep(outage: NodeOutage): Advice {
   const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
   const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
-  // `signOfLife` is evidence that a safekeeper still runs on its unreachable node. For several safekeepers, do not advise switching the
-  // nodes off, because that could stop a majority. Their evidence is left out of the text, because the status lists it.
+  // `signOfLife` is evidence that a safekeeper still runs on its unreachable node. If several safekeepers still run, do not advise
+  // switching their nodes off, because that could stop a majority. The text then also omits the evidence, which the status lists anyway.
   if (signOfLife !== undefined)
     return {
       text:

@@ -28,18 +28,21 @@ interface Causes {
   TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
   /** At `url` the storage controller names the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
-  /** `members` are those that the storage controller names, here and in `MembersDiffer`. */
+  /** In this cause and in `MembersDiffer`, `members` are the members according to the storage controller. */
   FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
   FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
   ShardsDiffer: { readonly branch: Action };
-  /** The pageserver has forgotten the WAL record before its position. `failure` says why the rescue could not write a new record. */
+  /**
+   * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
+   * writes a new record. If that has failed, `failure` says why.
+   */
   NoPreviousRecord: { readonly branch: Action; readonly failure?: string | undefined };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
   BranchPointLost: object;
-  /** `waitingCompute` names the timeline if a compute that waits for it has to be stopped first. */
+  /** A seal has to be lifted. If a compute that waits for the timeline must be stopped first, `waitingCompute` is the timeline's id. */
   SealInTheWay: {
     readonly id: SafekeeperId;
     readonly lift: Action;
@@ -47,7 +50,7 @@ interface Causes {
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
-    /** The safekeepers whose directories of this timeline a person may move away in the same round, including `own`. */
+    /** All safekeepers, including `own`, on which a person may move this timeline's directory away in one go. */
     readonly alike: readonly PodStop[];
     /** Set if a compute has to be stopped first, because it would create the replica again once the directory is moved away. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
@@ -153,8 +156,8 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   BranchPointLost: () => ({ problem: BRANCH_POINT_LOST }),
   SealInTheWay: ({ id, lift, waitingCompute }) => {
-    // A waiting compute must be stopped before the seal is lifted, or it creates an empty replica. Removing that replica would take a
-    // restart of the pod, in which `restore` would seal all timelines again.
+    // A waiting compute must be stopped before the seal is lifted, or the compute creates an empty replica. Removing that replica would
+    // take a restart of the pod, and during that restart `restore` would seal all timelines again.
     const first =
       waitingCompute === undefined
         ? ''
@@ -249,8 +252,8 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
 }
 
 /**
- * The advice to stop a compute. It names the timeline and says that this is an exception, because the cluster's status
- * shows it right below the advice to keep computes running.
+ * The advice to stop a compute. The cluster's status shows this text right below the general advice to keep computes running. So the text
+ * names the timeline, and says that it is an exception.
  */
 function stopCompute(timelineId: TimelineId): string {
   return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;

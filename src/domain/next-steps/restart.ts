@@ -24,17 +24,22 @@ export interface PodStop {
 export interface PodRestart extends PodStop {
   /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
-  /** Set if another unhealthy timeline needs this safekeeper, so that the pod cannot be restarted, and no other pod can be either. */
+  /**
+   * Set if repairs are deadlocked: another unhealthy timeline needs this safekeeper, so this pod cannot be restarted, and no other
+   * pod can be restarted first.
+   */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * Set if a person may stop the safekeeper's container for a moment, while the pod stays. That is offered only if the pod's deletion has
-   * long been refused, either because it would delete the pod's data, or for the reason in {@link isUnmanaged}. With `WithoutComputes`,
-   * the computes of all timelines that lack a replica have to be stopped first.
+   * Set if a person may stop the safekeeper's container for a moment, without deleting the pod. This is offered only if deleting the pod
+   * has long been refused for one of two reasons:
+   * - The deletion would delete the pod's data.
+   * - Repairs wait for each other, and the operator never restarts pods of this kind (see {@link isUnmanaged}).
+   * With `WithoutComputes`, the person must first stop the computes of all timelines that lack a replica.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
-   * The command that removes the timeline's seal in the running pod. Set if deleting that pod has long been refused
-   * because that would delete its data.
+   * The command that removes the timeline's seal in the running pod. Set if deleting the pod has long been refused, because the pod's
+   * data would be deleted too.
    */
   readonly liftsSeal?: Action | undefined;
 }
@@ -45,8 +50,8 @@ export interface Deadlock {
 }
 
 /**
- * Whether repairs wait for each other, and the pods cannot be restarted together because they are of a kind that the operator never
- * restarts.
+ * Whether repairs wait for each other, and restarting all pods together is no way out, because the operator never restarts pods of this
+ * kind. An example is a pod that no controller would create again.
  */
 export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
@@ -116,9 +121,9 @@ export function restartPod(
 }
 
 /**
- * What has to happen before a person may stop these safekeepers to work on their disks; undefined if nothing. During a
- * rescue a stop may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is still
- * needed, the advice is to do `work` without deleting the pod.
+ * What has to happen before a person may stop these safekeepers to work on their disks; undefined if they may be stopped now. This is for
+ * rescues, during which stopping a safekeeper may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is
+ * still needed, the advice is to do `work` without deleting the pod.
  */
 export function beforeStop(pods: readonly PodStop[], work: string): Advice | undefined {
   for (const { pod, refusals } of pods) {

@@ -56,12 +56,15 @@ export interface TimelineTrouble {
    * return.
    */
   readonly areTooManyAway?: boolean;
-  /** The members that are named in `spec.replace`. Set only if the timeline has generations, and its other members are no majority. */
+  /**
+   * The members that are named in `spec.replace`. Set only if the timeline has generations, and the remaining members
+   * are too few for a majority.
+   */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   readonly witnesses?: readonly SafekeeperId[];
   /** Members that give no usable response. */
   readonly unheard?: readonly SafekeeperId[];
-  /** The way out if the timeline's rescue is stalled and may be given up. */
+  /** What a person can do instead, if the timeline's rescue is stalled and may be given up. */
   readonly lastResort?: LastResort | undefined;
 }
 
@@ -90,14 +93,16 @@ const ROWS = {
       action: setRecovery(owners?.mode, 'mode', 'Automatic'),
     },
   ReleaseBrake: ({ reason, areTooManyAway }) => reason === 'StormBrake' && areTooManyAway !== true && RELEASE_BRAKE,
-  // If a majority of the members is in `spec.replace`, neither a repair nor a rescue can begin. So this rule comes before theirs.
+  // If a majority of the members is in `spec.replace`, neither a repair nor a rescue can begin. So this rule comes before the rules that
+  // advise a repair or a rescue.
   UndoReplacements: (trouble) =>
     trouble.replacedMajority !== undefined && waitsForReplaced(trouble) && undoReplacements(trouble.replacedMajority),
   LiftSealInPlace: ({ reason, restart }) =>
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
-  // If what keeps the operator from restarting the pod would also keep a person from it, advise how to remove that obstacle.
+  // An obstacle keeps the operator from restarting the pod. If the same obstacle also forbids a restart by hand, advise
+  // how to remove the obstacle.
   RemoveObstacle: ({ repair, restart }) =>
     repair?.kind === 'RestartBlocked' &&
     restart?.refusals.some(({ reason }) => reason === repair.obstacle.reason) === true &&
@@ -109,7 +114,7 @@ const ROWS = {
     trouble.repair?.kind === 'RestartsKeepFailing' &&
     readLog(
       trouble,
-      // If no compute writes to the safekeeper, each new copy there falls behind at once, and looks hollow again.
+      // If no compute writes to the safekeeper, each newly copied replica there falls behind at once, and looks hollow again.
       trouble.reason === 'ReplicaHollow'
         ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. If a compute does connect, see the log of its restore container`
         : 'See the log of its restore container',
@@ -184,8 +189,8 @@ function byHand(cause: PlanCause | undefined): Advice | undefined {
 }
 
 /**
- * The advice after a lost quorum. The step that loses nothing and the rescue are joined in one text, because users' scripts expect the
- * rescue's command in `status.advice.command`.
+ * The advice after a lost quorum. It has two parts: a step that loses no commits, and the rescue. Both parts are joined into one piece of
+ * advice, because users' scripts expect the rescue's command in `status.advice.command`.
  */
 function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice {
   const [lead, { text, action }] =
@@ -242,8 +247,9 @@ export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
 const PLACEHOLDER = 'ID';
 
 /**
- * Suggests the safekeepers that have the timeline, and a placeholder for each that must have lost it: a timeline has an
- * odd number of members, usually three. If the lost member were left out, the timeline would count as safe.
+ * Advises a value for `spec.members`: the safekeepers that have the timeline, and a placeholder for each member that must have lost its
+ * replica. A timeline has an odd number of members, usually three, so two witnesses get one placeholder. Without the lost member in the
+ * list, the timeline would wrongly count as safe.
  */
 function nameMembers(witnesses: readonly SafekeeperId[]): Advice {
   const members: Array<number | string> = witnesses.map(Number);

@@ -1,6 +1,6 @@
 import type { Advice } from '../advice.ts';
 
-/** A way out that costs something. It is never the recommended step. */
+/** Advice that solves a problem by giving something up, such as a disk. An alternative is never the recommended step. */
 export interface Alternative extends Advice {
   /** Completes "only if". */
   readonly onlyIf: string;
@@ -17,7 +17,10 @@ export function isAlternative(way: Way): way is Alternative {
   return 'price' in way;
 }
 
-/** Begins the text of an alternative with "Alternative", its condition and its price, so that nobody reads the command before those. */
+/**
+ * Puts the word "Alternative", the condition and the price in front of an alternative's text, so that people read them
+ * before they reach the command.
+ */
 export function marked(way: Way): Advice {
   if (!isAlternative(way)) return way;
   const { onlyIf, price, text, sequel: _sequel, ...rest } = way;

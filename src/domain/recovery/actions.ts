@@ -62,7 +62,8 @@ export function vetoOf(
 ): Veto | undefined {
   if (isPaused) return 'Paused';
   if (kind === 'Inspect') return undefined;
-  // The mode `Propose` requires a person's approval. There is no way to approve these two actions, so that mode forbids them.
+  // In the mode `Propose`, a person has to approve what the operator does. But a person has no way to approve `Deliver` (sending a
+  // membership configuration) or `Fence` (a fence without a copy). So that mode forbids both.
   const isUnasked = kind === 'Deliver' || kind === 'Fence';
   if (mode === 'Disabled' || (mode === 'Propose' && isUnasked)) return 'RecoveryDisabled';
   if (isBraked && (kind === 'Pull' || kind === 'Fence')) return 'StormBrake';
@@ -79,8 +80,7 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // With five members, two may be gone for good at the same time. The replacement of one must not wait for the other to
-  // respond.
+  // Of five members, two may be gone for good at the same time. Replacing the first must then not wait for a response from the second.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(

@@ -10,8 +10,8 @@ import type { RecoveryIntent } from './recovery-intent.ts';
 /** Witnesses that keep up with a busy compute differ by less than this. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
 /**
- * The longest delay. A fence that is raised while a witness lags can stall commits, but for no longer than this,
- * because Postgres writes a WAL record by itself every 15 s, which ends the stall.
+ * The longest time for which a fence is delayed. A fence that is raised while a witness lags can stall commits. That stall lasts at most 15
+ * s, because Postgres writes a WAL record by itself every 15 s, and the record ends the stall. So a longer delay would gain nothing.
  */
 const WAIT_MAX_MS = 15_000;
 /**
@@ -54,9 +54,9 @@ export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
 }
 
 /**
- * Whether the fence is still delayed. The delay lasts until the lagging witness has all WAL of the `previous` read, because only
- * then are the waiting commits acknowledged. The delay ends early if that witness, at its speed since the `first` read, would
- * need more than 15 s in all.
+ * Whether to keep delaying the fence for a lagging witness. The delay lasts until that witness has all WAL that existed at the `previous`
+ * read, because only then are the waiting commits acknowledged. The witness's speed is measured since the `first` read. If catching up at
+ * that speed would take more than 15 s in all, the delay ends early.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

@@ -5,10 +5,10 @@ import { areMajority } from '../membership.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
 /**
- * Whether a compute's commits wait for a recovery: a replica is lost, and the members that keep up with the compute are no
- * majority. It decides how urgent a recovery is, never whether it is safe.
+ * Whether a compute's commits wait for a recovery: a replica is lost, and the members that keep up with the compute are no majority. The
+ * result decides only how urgent a recovery is, never whether the recovery is safe.
  *
- * `committedBefore` must have been read before the replicas were. Otherwise the replicas of a busy timeline would seem to lag.
+ * `committedBefore` must come from an earlier read than `replicas`. Otherwise the replicas of a busy timeline would seem to lag.
  */
 export function commitsWait({ sets }: Members, replicas: readonly Replica[], committedBefore: Lsn): boolean {
   const witnesses = replicas.filter(isWitness);

@@ -27,8 +27,8 @@ interface Answered {
 }
 
 /**
- * How long a fence can be reused. Safekeepers forget deletions after 24 hours, and then respond "not found" for a
- * deleted timeline too. Within half of that time, "not found" still means that the replica was lost.
+ * How long a fence can be reused. Safekeepers forget a deletion after 24 hours, and then respond "not found" for a deleted timeline, just
+ * as for a lost replica. The limit is half of that time, so that "not found" cannot come from a timeline that was deleted after the fence.
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
@@ -39,9 +39,9 @@ const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
 
 /**
- * Whether an earlier fence can be reused for this member's copy. A fence cancels only what the member acknowledged or voted for before
- * it. So it can be reused as long as the same safekeeper process still lacks the timeline, because that process cannot have had a replica
- * in between.
+ * Whether an earlier fence can be reused for a copy to this member. A fence cancels only the votes and acknowledgements that the member
+ * gave before the fence. The member cannot have given new ones if the same safekeeper process lacked the timeline at the fence, and still
+ * lacks it now. In that case the fence can be reused, until it is `FENCE_AGE_MAX_MS` old.
  */
 export function servesFence(
   { lost, decidedAtMs }: Fence,
@@ -63,10 +63,11 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 }
 
 /**
- * Whether a copy may begin after the fence. The fence makes the compute hold an election, which changes the donor's term and would break
- * a running copy. So the copy waits for that election, although safety does not depend on it. It does not wait if the compute cannot get
- * a majority without the new replica. `sinceMs` is the time since the fence, and `interrupts` says whether the fence has restarted a
- * walproposer.
+ * Whether a copy may begin after the fence. The fence makes the compute hold an election. An election changes the donor's term, which would
+ * break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`; safety does not depend on this wait. The copy does
+ * not wait if the compute cannot get a majority without the new replica.
+ *
+ * `sinceMs` is the time since the fence. `interrupts` says whether the fence has restarted a walproposer.
  */
 export function isSettled(
   replicas: readonly Answered[],
@@ -91,8 +92,9 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 }
 
 /**
- * The terms of fences are derived from the time of day. This is how far that time may be in the future without a warning. The limit is
- * far above the usual difference between clocks, and above what repeated fences add to a term.
+ * The term of a fence is derived from the time of day, so each term corresponds to a time. The operator warns about a term whose
+ * time is further in the future than this limit. The limit is far above the usual difference between clocks, and above what
+ * repeated fences add to a term.
  */
 const AHEAD_MS_MAX = 10 * 60_000;
 

@@ -1,13 +1,13 @@
 import { INVALID_LSN, type Lsn, lsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 
-// A *probe* tests whether a compute is alive. It lowers a replica's peer_horizon_lsn (the *horizon*) by more than a segment, and
-// then watches what raises it again. Two kinds of message do that (see Neon's safekeeper/src):
-// - A message of the storage broker, however old. The safekeeper then also saves its control file, under the same lock, because
-//   the horizon in that file is more than a segment behind (record_safekeeper_info in timeline.rs).
-// - A message of the compute that leads the replica's term. It changes only the value in memory (handle_append_request in
-//   safekeeper.rs).
-// So if the horizon is back in memory, but still lowered in the control file, that compute must have sent a message.
+// A *probe* tests whether a compute is alive. The probe lowers a replica's peer_horizon_lsn (the *horizon*) by more than a segment, and
+// then watches how the horizon is raised again. Two kinds of message raise the horizon (see Neon's safekeeper/src):
+// - Any message of the storage broker, however old. The safekeeper then raises the horizon both in memory and in its control file, under
+//   one lock. It saves the file because the horizon there is more than a segment behind (record_safekeeper_info in timeline.rs).
+// - A message of the compute that was elected in the replica's term. The safekeeper then raises the horizon only in memory
+//   (handle_append_request in safekeeper.rs).
+// So if the horizon is raised in memory, but still lowered in the control file, the compute must have sent a message.
 
 /**
  * WAL records end at multiples of 8, so a real `peer_horizon_lsn` is such a multiple. We use other remainders to mark the values that we
@@ -26,8 +26,8 @@ export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn
 }
 
 /**
- * Whether `peer_horizon_lsn` is high enough to be lowered by more than a segment, as the test for a living compute does. Every value that
- * a compute has set is high enough, because WAL begins only after the header of the second segment.
+ * Whether `peer_horizon_lsn` is high enough for the test whether a compute is alive, which lowers that LSN by more than a segment. Every
+ * value that a compute has set is high enough, because Postgres' WAL begins only after the header of the second segment.
  */
 export function canBeProbed({ peerHorizonLsn, walSegmentSize }: Horizon): boolean {
   return peerHorizonLsn > BigInt(walSegmentSize) + PROBE_OFFSET;
@@ -38,8 +38,9 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 }
 
 /**
- * The value that marks a `peer_horizon_lsn` as void, because it belongs to a history that was given up. The mark is a few bytes higher
- * than the old value. A lower value would not last: the storage broker and computes always spread the highest value.
+ * Marks a `peer_horizon_lsn` as void, for a value that belongs to a history that was given up. The marked value is a few bytes higher than
+ * the old one, and is recognized by its remainder when divided by 8. A lower value would soon be overwritten, because the storage broker
+ * and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
@@ -50,9 +51,10 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * The `peer_horizon_lsn` without our own changes: 0 if we have marked it as void, and the original value if we have lowered it to test
- * whether the compute is alive. A dead compute never raises it again, but the original value is still needed to recognize a rolled-back
- * disk. For a lowered value the result is one byte too low, so that `isProbed` still holds.
+ * The `peer_horizon_lsn` as the rules should see it, with our own changes undone.
+ * - If we have marked the value as void, the result is 0.
+ * - If we have lowered the value to test whether the compute is alive, the result is the original value minus one byte. The original is
+ *   needed to recognize a rolled-back disk, and a dead compute would never restore it. The missing byte keeps `isProbed` true.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;

@@ -11,7 +11,7 @@ import type { Replica, Witness } from '../replicas/replica-state.ts';
 
 const ELECTION_RECHECK_MS = 1_000;
 
-/** The wait that is needed before terms are raised; undefined if they may be raised now. */
+/** A plan to wait if a fence must not interrupt the compute yet; undefined if the fence may be raised now. */
 export function interruption(
   input: PlanInput,
   members: Members,

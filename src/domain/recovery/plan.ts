@@ -43,9 +43,7 @@ export interface PlanInput {
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;
   readonly failed: FailedAttempts | undefined;
-  /**
-   * Sealed members that a restart would not help, for example because `restore` cannot check that the compute is alive.
-   */
+  /** Members whose sealed replica a restart would not replace, for example because `restore` cannot check that the compute is alive. */
   readonly futileRestarts?: readonly SafekeeperId[];
   /** The last fence, if it is remembered. */
   readonly fence: Fence | undefined;
@@ -54,8 +52,8 @@ export interface PlanInput {
    */
   readonly knownTerm: Term;
   /**
-   * The stopped safekeeper whose own replica is being restored, if any. The plan then covers only that replica. It has no grace
-   * period, because the data directory is locked, so the lost replica cannot come back by itself.
+   * The stopped safekeeper whose own replica is being restored, if any. The plan then covers only that replica, and does not wait for the
+   * grace period. The safekeeper's data directory is locked, so the lost replica cannot come back by itself.
    */
   readonly ownRecipient: SafekeeperId | undefined;
   /** Selects among equally good donors; see `donorTurn`. */
@@ -113,14 +111,17 @@ export type WaitReason = Extract<
   | 'Rescuing'
 >;
 
-/** What a replica that a compute has created again, empty, needs before it can vote and receive WAL. */
+/** A compute has created a lost replica again, empty. This is what the new replica needs before it can vote and receive WAL. */
 export interface Admission {
   readonly membership: Membership;
   /** The replica must not vote below this term, so its term is raised before it gets the configuration. */
   readonly term: Term;
 }
 
-/** The plan for a replica that a compute has created again, empty, but sends no WAL to. A fence makes the compute send the WAL. */
+/**
+ * The plan for this case: a compute has created a lost replica again, empty, but sends no WAL to the new replica. A fence
+ * makes the compute send the WAL.
+ */
 export interface Refill {
   readonly recipient: SafekeeperId;
   readonly fence: Fence;
@@ -159,8 +160,8 @@ interface Advised {
   /** The details that the advice needs in addition to the plan's reason. */
   readonly cause?: PlanCause | undefined;
   /**
-   * The safekeeper whose restart would solve the problem, if any. For a pod, the restart is advised only if
-   * protection/disruptions/gate.ts allows it.
+   * The safekeeper whose restart would solve the problem, if any. If the safekeeper runs in a pod, the restart is advised only if the rules
+   * in protection/disruptions/gate.ts allow deleting that pod.
    */
   readonly restart?: { readonly id: SafekeeperId; readonly needsRestore: boolean };
 }
@@ -169,7 +170,10 @@ interface Advised {
 export type Plan =
   | {
       readonly kind: 'Settled';
-      /** When to check again. Set while a migration runs or a replica lags, because either becomes a problem if it lasts. */
+      /**
+       * When to check the timeline again. Set while a migration runs or a replica lags. Both are normal for a while, but become a
+       * problem if they last.
+       */
       readonly untilMs?: number;
     }
   | (Advised & {
@@ -182,13 +186,16 @@ export type Plan =
         | undefined;
       readonly untilMs: number;
       readonly repair?: SealRepair;
-      /** Tests whether the compute is alive. The caller runs them before it reads the replicas again. */
+      /** The tests that find out whether the compute is alive. The caller starts these tests before it reads the replicas again. */
       readonly probes?: readonly Probe[];
       readonly message: string;
     })
   /**
-   * The replicas' statuses are not enough for a decision. The caller has to check the WAL files of `disks`, read the start times
-   * of `processes` and the recipient's free space, and ask the storage controller if `ownership` is set. Then it plans again.
+   * The replicas' statuses are not enough for a decision. The caller has to collect these facts, and then plan again:
+   * - whether the safekeepers in `disks` have their WAL files,
+   * - when the safekeepers in `processes` were started,
+   * - how much free space the recipient has,
+   * - if `ownership` is set, whether the storage controller wants the timeline on the recipient.
    */
   | {
       readonly kind: 'Inspect';
@@ -235,7 +242,8 @@ export function blocked(
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
   const { reason, cause } = plan;
   if (cause === undefined) return plan.message;
-  // Without a SafekeeperTimeline it is unknown which options a rescue needs. So always advise the plain command `rescue`, which names them.
+  // Without a SafekeeperTimeline it is unknown which options a rescue needs. So always advise the command `rescue` without options. That
+  // command then prints the options that are missing.
   const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

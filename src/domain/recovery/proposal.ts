@@ -50,8 +50,8 @@ export function makeProposal(
 const SURVIVOR = 'survivor-';
 
 /**
- * The value by which a rescue allows copies despite a lost quorum, as a person would with `force-donor`. It allows every such copy for as
- * long as the survivor `id` is a witness.
+ * The value that a rescue uses in place of a person's `force-donor`, to allow copies despite a lost quorum. The value allows any number of
+ * copies, for as long as the survivor on safekeeper `id` is a witness.
  */
 export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;

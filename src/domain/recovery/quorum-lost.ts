@@ -53,7 +53,8 @@ export function planWithoutDonor(
     );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
-  // The replicas that would be witnesses if the operator had not seen them at later positions before.
+  // Judge the replicas again, ignoring the positions at which the operator saw them earlier. A replica that was only rolled back
+  // then counts as a witness.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
     const isReplaced = baseline?.replacedBytes !== undefined;

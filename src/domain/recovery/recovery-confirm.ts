@@ -58,8 +58,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // Different generations usually cancel the copy, but a hollow replica is never sent the newest configuration, so its generation does not
-  // count. That includes a replica that looks intact now, but was hollow at an earlier read.
+  // The copy is usually cancelled if the replicas have different generations. The generation of a hollow replica is ignored, because
+  // the operator never sends the newest configuration to a hollow replica. The same goes for a replica that looks intact now, but was
+  // hollow at an earlier read.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -78,11 +79,11 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // Count only the members that were witnesses in the plan. A replica that a compute is still filling may look intact here, because this
-  // check lacks the earlier commit position that showed it to be hollow.
+  // Count only the members that were witnesses in the plan. A hollow replica to which a compute is still sending the missing WAL may look
+  // intact here. The plan recognized that replica by an earlier commit position, which this check does not have.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
-  // A forced or unfenced copy has too few witnesses to overlap with every majority. So every member that responds must have the fence's
-  // term, which leaves no member to a compute of an older term.
+  // A copy after `force-donor`, or without a fence, has so few witnesses that a majority could form without any of them. So for these
+  // copies every member that responds must have the fence's term. A compute of an older term then cannot write to any of those members.
   const enough =
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
@@ -107,9 +108,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 }
 
 /**
- * Checks that the restored replica has at least the fence's term, and the WAL that the donor had at the last read before the copy. A
- * newly elected compute may have truncated the WAL of both since, so it is also enough to be as advanced as `donorNow`, the donor's
- * current status. Returns what is wrong, or undefined.
+ * Checks the restored replica, and returns what is wrong with it, or undefined. The replica must have at least the fence's term. It must
+ * also have the WAL that the donor had at the last read before the copy. But since that read, a newly elected compute may have truncated
+ * the WAL of both the replica and the donor. So the replica also passes if it is as advanced as the donor is now (`donorNow`).
  */
 export function verifyReplica(
   confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,

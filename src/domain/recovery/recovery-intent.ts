@@ -33,8 +33,8 @@ export interface RecoveryIntent {
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
   /**
-   * Set for a copy without a fence. `fence` then holds a term that all witnesses have already, so it changes nothing,
-   * and must not be reused.
+   * Set for a copy without a fence. The field `fence` then holds a term that all witnesses have already. Raising them to that term changes
+   * nothing, so `fence` must not be reused for another copy.
    */
   readonly isUnfenced?: true;
 }
@@ -56,8 +56,8 @@ export interface Proposal {
 
 /**
  * Whether there are enough witnesses for a safe copy, such as 2 of 3 ("The witness bound" in docs/internals/recovery.md). During a
- * migration that must hold for the old and for the new members. A new member that has never had the timeline need not respond, because it
- * has acknowledged no commit.
+ * migration, the old members and the new members must each have enough witnesses. A new member that has never had the timeline need not
+ * respond, because that member has acknowledged no commit.
  */
 export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {
   return sets.every((set) => {
@@ -67,8 +67,9 @@ export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: rea
 }
 
 /**
- * Whether there would be too few witnesses for a safe copy even if every unreachable member responded. The usual case is that a majority
- * has lost its replicas. During a migration only the old members count, because every commit is on a majority of them too.
+ * Whether there would be too few witnesses for a safe copy even if every unreachable member responded. The usual case is that a
+ * majority has lost its replicas. During a migration only the old members are counted, because every commit still needs a
+ * majority of the old members.
  */
 export function isQuorumLost(members: Members, replicas: readonly Replica[]): boolean {
   const possible = replicas.filter(

@@ -15,11 +15,16 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms at which the replica's WAL was first seen to end at `flushLsn`. */
   readonly unmovedSinceMs: number;
-  /** Since when the replica has reported `hasMetCompute` in its current term; undefined while it does not. */
+  /**
+   * Since when, in the replica's current term, the replica has reported that a compute has connected to it (`hasMetCompute`). Undefined
+   * while the replica does not report that.
+   */
   readonly metSinceMs: number | undefined;
-  /** Since when a test whether the compute is alive (see horizon-probe.ts) has been unanswered; undefined if no test is open. */
+  /**
+   * Since when the operator has been waiting for proof that the compute is alive (see horizon-probe.ts); undefined if no test is running.
+   */
   readonly probedSinceMs: number | undefined;
-  /** How many tests in a row whether the compute is alive (see horizon-probe.ts) have failed. */
+  /** The number of consecutive tests that have failed to prove that the compute is alive (see horizon-probe.ts). */
   readonly failedProbes: number;
   /** When the compute was first and last proven to be alive, since the replica's term or commit_lsn last changed. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
@@ -69,8 +74,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // If any member's response has changed, forget that the compute was proven to be alive with all its commits on one replica. That member
-  // may have acknowledged further commits since.
+  // `heard` serves as proof that one replica has all of the compute's commits. Discard that proof if any member's response has changed,
+  // because that member may have acknowledged further commits in the meantime.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {
@@ -82,8 +87,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
 }
 
 /**
- * Sets the time since which a safekeeper has given its current response. It is for a caller that knows that time from another source than
- * the reads of this timeline.
+ * Sets the time since which a safekeeper has given its current response. A caller uses this if it has learned that time in some other way
+ * than by reading this timeline's replicas.
  */
 export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
   const entry = memory.since.get(id);

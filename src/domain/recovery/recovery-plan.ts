@@ -118,15 +118,15 @@ export function planRecovery(given: PlanInput): Planned {
   return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
-/** Updates the baseline if Neon has gone on with another history by itself, because that cannot be undone. */
+/** Makes the baseline follow Neon, if Neon has gone on with another history by itself. The operator cannot undo such a switch. */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
   // Keep the baseline as it is while `restore` copies a rescue's survivor. `restore` cannot ask the pageserver, so only the operator can
   // tell whether Neon has gone on with another history.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(baseline, statuses, ingested);
-  // Look for commits that were lost before the first baseline only if the pageserver's position is known. Such a finding blocks the
-  // timeline until a rescue, and a rescue needs that position.
+  // Commits may have been lost before the operator stored its first baseline. Look for such a loss only if the pageserver's position is
+  // known. Once found, the loss blocks the timeline until a rescue, and a rescue needs the pageserver's position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -263,7 +263,8 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     controllerObjection(input, members, replicas, lost) ??
     backoff(input, isUrgent(input, members, replicas)) ??
     inspectRecipient(input, replicas, lost) ??
-    // Check whether the compute may be interrupted before the disks are checked, because that wait can take hours.
+    // Wait until the compute may be interrupted, and check the disks only afterwards. The wait can take hours, so an earlier check of the
+    // disks would be outdated.
     (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
     inspectDisks(input, replicas, lost) ??
     lacksSpace(input, witnessesOf(replicas), lost) ??
@@ -357,8 +358,8 @@ function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): bool
 }
 
 /**
- * Delays a copy after `force-donor` while a member is running, but gives no usable response. A fence does not reach that member, so a
- * compute may still write to it.
+ * Delays a copy after `force-donor` while some member's safekeeper is running but gives no usable response. The fence cannot raise that
+ * member's term, so a compute may still write to that member.
  */
 function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const running = replicas.find(({ state }) => state === 'Unknown');

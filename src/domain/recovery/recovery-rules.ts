@@ -97,9 +97,11 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a replica that is hollow because its WAL once went back counts as a witness again; Infinity if it does not qualify. It
- * qualifies if it is as good as a new copy: there are enough other witnesses, and its WAL and its term are as advanced as theirs. It then
- * has to stay so for the grace period. The usual case is a disk that `restore` has refilled before the operator saw the loss.
+ * Time in ms until a replica that once went back, and is therefore hollow, counts as a witness again. The usual case is a disk that
+ * `restore` has refilled before the operator saw the loss. The result is Infinity unless the replica is as good as a new copy:
+ * - There are enough other witnesses for a safe copy.
+ * - The replica's WAL and term are at least as advanced as those of the witnesses.
+ * The replica then counts again once its safekeeper has given the same kind of response for the whole grace period.
  */
 export function probationMs(
   input: PlanInput,
@@ -140,8 +142,8 @@ export function inspectRecipient(input: PlanInput, replicas: readonly Replica[],
 }
 
 /**
- * Every witness must show that its WAL is on its disk, because any of them may be the most advanced once the fence is
- * raised.
+ * Plans to check that the WAL files are on each witness's disk. All witnesses are checked, because after the fence any of them may be the
+ * most advanced, and so become the donor.
  */
 export function inspectDisks(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const disks = witnessesOf(replicas).flatMap(({ id }) => (input.evidence.disks.has(id) ? [] : [id]));

@@ -12,7 +12,7 @@ export interface StormInput {
   readonly safekeeperCount: number;
   readonly unreachableCount: number;
   readonly timelineCount: number;
-  /** All current losses, however old: a storm ends when the replicas are back, not with time. */
+  /** All replicas that are lost now. Old losses count too, so that time alone never releases the storm brake. */
   readonly lost: readonly LostReplica[];
   readonly gracePeriodMs: number;
   /** The largest share of the safekeepers that may be unreachable, from 0 to 1. */

@@ -7,9 +7,9 @@ import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
 // A copy without a fence, from the last replica to which a compute still streams ("A compute's survivor" in docs/internals/recovery.md).
-// Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive. A safekeeper's list of connections does not
-// prove that, because a compute whose machine has died stays in it for ten more minutes. But a living compute sends a message every second,
-// which the test in horizon-probe.ts detects.
+// Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive. An open connection does not prove that the
+// compute is alive: after the compute's machine has died, a safekeeper lists the connection for ten more minutes. But a living compute
+// sends a message every second, and the test in horizon-probe.ts detects these messages.
 
 /** A safekeeper flushes once a second, so if committed WAL is still arriving, its commit_lsn moves within this time. */
 const LEVEL_MS = 2_000;
@@ -20,8 +20,9 @@ const HEARTBEAT_TIMEOUT_MS = 5_000;
  */
 const FIRST_PROBE_MS = 1_200;
 /**
- * After this many failed tests in a row, the compute counts as dead. A test lowers `peer_horizon_lsn` and waits for the compute to raise
- * it. If the storage broker raises it first, the test proves nothing, and without a limit it could be repeated for ever.
+ * After this many failed tests in a row, the compute counts as dead. A test lowers `peer_horizon_lsn` and waits for the compute to
+ * raise that LSN again. If the storage broker raises the LSN first, the test proves nothing and is repeated. Without this limit the
+ * repetitions might never end.
  */
 const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
@@ -43,8 +44,8 @@ export function planUnfencedCopy(
   const survivors = witnessesOf(replicas);
   const unproven = survivors.filter((each) => !isLevelWithCompute(input, each));
   if (unproven.some((each) => isComputeSilent(input, each))) return undefined;
-  // The lower id copies first: if two safekeepers have lost the timeline, the one with the higher id waits. Two simultaneous
-  // copies of the survivor would form a majority without the survivor.
+  // If two safekeepers are restoring the timeline at once, the one with the higher id waits for the other. If both copied the last intact
+  // replica at the same time, the two new replicas would form a majority without the intact one.
   const first = [...observation.values()].find(
     ({ id, answer }) =>
       id < own.id && members.all.includes(id) && answer.kind === 'NotFound' && answer.isRestoring === true,
@@ -68,9 +69,9 @@ export function planUnfencedCopy(
 }
 
 /**
- * Whether the last intact replica has all of the compute's commits. That is so if the compute was proven to be alive over `LEVEL_MS`,
- * while the replica's commit_lsn stood still. A compute sends its WAL before any heartbeat, so a missing commit would have moved
- * commit_lsn.
+ * Whether the last intact replica has all of the compute's commits. The proof is that, for a period of `LEVEL_MS`, the compute was shown to
+ * be alive and the replica's commit_lsn did not move. A compute sends any outstanding WAL before it sends a heartbeat. So if the replica
+ * had lacked a commit, commit_lsn would have moved in that period.
  */
 function isLevelWithCompute({ memory }: PlanInput, { id }: Witness): boolean {
   const heard = memory.positions.get(id)?.heard;

@@ -5,8 +5,8 @@ import type { Generation } from '../membership.ts';
 import type { TermHistory } from '../term.ts';
 
 // Decides whether an archive (a saved copy of a replica) may replace a lost replica, instead of a fresh copy from the donor. The archive
-// may be of any age and from any member. Its WAL must not end before the donor's WAL at the last read, because only then does it have
-// everything that a fresh copy would have. Each check returns why it refuses the archive, or undefined.
+// may be of any age and from any member, but must have everything that a fresh copy would have. So the archive's WAL must reach at least as
+// far as the donor's WAL did at the last read. Each check returns why it refuses the archive, or undefined.
 
 /** The end of the WAL, the terms and the generation of an archived replica, as read from the archive itself. */
 export interface ArchivedReplica extends LogEnd {
@@ -45,8 +45,8 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
     return 'No peer has any WAL of this timeline to compare the archive with, so it may lack recent commits.';
   }
-  // Only one walproposer is elected in a term, so all replicas whose last WAL is of that term must have the same term
-  // history up to it.
+  // Only one walproposer is elected in a term. So if the last WAL of two replicas is of the same term, their term histories
+  // must be equal up to that term.
   const upTo = (history: TermHistory) =>
     history.filter(({ term }) => term <= archive.lastLogTerm).map(({ term, lsn }) => `${term} from ${formatLsn(lsn)}`);
   const [ours, theirs] = [upTo(archive.termHistory), upTo(donor.termHistory)];

@@ -50,13 +50,13 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // A replica stays a witness even if it begins later than the baseline or has an older generation, as long as another witness has neither
-  // flaw. Both flaws can be harmless: a replica that a compute has filled again reports a later start, and the newest configuration may
-  // just not have arrived yet.
+  // A replica may begin later than the baseline, or have an older generation than the baseline. Such a replica stays a witness as long as
+  // some other witness has neither flaw. Both flaws can be harmless. A replica that a compute has created again and filled reports a later
+  // start. And the newest configuration may just not have reached the replica yet.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
-  // A majority once had the baseline's last commit. So if too many witnesses lack it, they cannot all be merely
-  // lagging.
+  // A majority once had the baseline's last commit. So if every possible majority includes a witness that lacks this commit, those
+  // witnesses cannot all be merely lagging: some have lost WAL.
   const { owedLsn = INVALID_LSN, endLsn } = baseline;
   const isBehind = (log: Log) => relate(baseline, log).kind === 'Prefix' || log.flushLsn < owedLsn;
   const behind = judged.filter((each) => isWitness(each) && voters.includes(each.id) && isBehind(each.status));
@@ -74,8 +74,8 @@ export function extendBaseline(
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  // When Neon has replaced the stored history by another, the new history's replicas are no witnesses until a person accepts the loss. The
-  // baseline follows their commits all the same, because those can be lost like any others.
+  // If Neon has replaced the stored history by a new one, replicas of the new history are not witnesses until a person accepts the loss.
+  // Extend the baseline by their commits all the same, so that a later loss of the new commits is noticed too.
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>
@@ -104,15 +104,18 @@ export function extendBaseline(
   };
 }
 
-/** The log's last fingerprint in the WAL that it shares with `history`. Its later WAL may have been overwritten in a later term. */
+/**
+ * The log's last fingerprint within the WAL that the log shares with `history`. Later fingerprints are ignored, because the WAL that they
+ * cover may have been overwritten in a later term.
+ */
 function soundFingerprint(history: History, log: Log) {
   return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);
 }
 
 /**
- * Stores in the baseline the start LSN, the commit position and the generation that all members have. `witnesses` must be all members.
- * The start LSN becomes unknown if they disagree on it. That can happen if an old version of Neon, which did not store the start, has
- * created one replica, and a compute has created another replica again.
+ * Stores in the baseline the start LSN, the commit position and the generation that all members have. `witnesses` must be all members. If
+ * the members report different start LSNs, the start is stored as unknown. That can happen if one replica comes from an old version of
+ * Neon, which did not store the start, and a compute has created another replica again.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);
@@ -133,7 +136,8 @@ function doubt(replicas: readonly Replica[], whyHollow: (witness: Witness) => st
 }
 
 /**
- * Whether a compute has created the timeline again. Its WAL then begins later, at the position that the pageserver had.
+ * Whether a compute has created the timeline again. The replica's WAL then begins later than the baseline, namely at the position that the
+ * pageserver had at that time.
  */
 export function isCreatedAgain({ timelineStartLsn }: Log, { startLsn }: Baseline): boolean {
   return startLsn !== INVALID_LSN && timelineStartLsn > startLsn;

@@ -24,13 +24,17 @@ import {
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * Looks for two committed histories between which nobody has decided yet, and returns the baseline cut back to where they diverge.
+ * Looks for a conflict: two committed histories between which nobody has decided yet. Returns the baseline, cut back to the LSN at
+ * which the two histories diverge.
  *
- * A history of a later term that contradicts the baseline is normally not treated as such a conflict. Its replicas count as hollow, and
- * because they are a majority, the timeline has no quorum and nothing is overwritten. There are two exceptions. First, there are enough
- * witnesses for a repair all the same (`mayRepair`). Second, the pageserver seems to follow that history: its position is at the end of
- * it, and before the end of the baseline. The second exception also applies to a history that Neon has already replaced, because a
- * pageserver can return to it after a crash.
+ * If replicas contradict the baseline with a history of a later term, that is normally not treated as a conflict. Those replicas count
+ * as hollow instead. They are a majority, so the timeline has no quorum, and no repair overwrites them. But the later history does
+ * count as a conflict in two cases:
+ * - There are enough witnesses for a repair all the same (`mayRepair`).
+ * - The pageserver seems to follow the later history: the pageserver's position is at the end of that history, and
+ *   before the end of the baseline.
+ * The second case also applies to an old history that Neon has already replaced, because after a crash a pageserver
+ * can return to the old history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -75,8 +79,8 @@ function conflictWithPageserver(
 }
 
 /**
- * Where the pageserver's history diverges from the baseline, if the pageserver has other WAL in place of one of the baseline's commits.
- * The exact LSN is unknown, so the start of the term that wrote that commit is taken.
+ * The point at which the pageserver's history diverges from the baseline. This is for the case that the baseline has a commit, and the
+ * pageserver has other WAL at that LSN. The exact point is unknown, so the result is the start of the term that wrote the commit.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -91,9 +95,10 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Assuming that a pageserver at `ingestedLsn` has another history than this log, where the two diverge: at the start of the log's last
- * term before that LSN. That may be the log's first term, because a compute may have begun the timeline again while no operator was
- * watching. Undefined if there is no such term, or if the log has no commits after that LSN.
+ * Assumes that a pageserver at `ingestedLsn` has another history than this log, and estimates where the two histories diverge. The
+ * estimate is the start of the log's last term before `ingestedLsn`. That term may even be the log's first, because a compute may have
+ * begun the timeline again while no operator was watching. Undefined if no term begins before `ingestedLsn`, or if the log has no
+ * commits after `ingestedLsn`.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -134,8 +139,9 @@ function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
 }
 
 /**
- * Whether a person has already chosen between the two histories that diverge at `fork`. If they diverge exactly at the LSN of that
- * decision, the conflict may be a new one, between two computes that were both elected after the decision.
+ * Whether a person has already chosen between the two histories that diverge at `fork`. A fork exactly at the LSN of an
+ * earlier decision is not always covered by that decision. Two computes that were both elected after the decision may have
+ * caused a new conflict at the same LSN.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -160,7 +166,7 @@ function cutBack(
   };
 }
 
-/** Whether the log has commits in whose place the baseline has WAL of a later term, and no person has given those commits up yet. */
+/** Whether the log has commits that a later term has overwritten in the baseline's history, and that no person has given up yet. */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   const fork = forkFrom(known, log);
   if (fork === undefined || isDecided(known, fork, true)) return false;
@@ -168,8 +174,8 @@ export function hasOverruledCommits(known: Baseline, log: Log): boolean {
 }
 
 /**
- * Resolves a conflict when the pageserver reads new WAL that only one of the two histories has, and returns that
- * history's baseline. Neon has then chosen, and a person only has to accept the loss of the other.
+ * Resolves a conflict between two histories once the pageserver reads new WAL that only one of them has. Returns the baseline of the
+ * history that the pageserver reads. Neon has then made the choice, and a person only has to accept that the other history is lost.
  */
 export function followConflict(
   known: Baseline | undefined,
@@ -187,10 +193,12 @@ export function followConflict(
 }
 
 /**
- * The baseline with which a rescue would choose between two histories. It keeps the history that has the pageserver's last commit.
- * Failing that, it keeps the history that ends at the pageserver's position, because a pageserver reads all WAL that it can get. If
- * neither test decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on from the
- * pageserver's data.
+ * Chooses between two conflicting histories for a rescue, and returns the resulting baseline. The first rule
+ * that picks one history decides:
+ * - Keep the history that has the pageserver's last commit.
+ * - Keep the history that ends at the pageserver's position, because a pageserver reads all WAL that it can get.
+ * If neither rule decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on
+ * from the pageserver's data.
  */
 export function proposeHistory(
   known: Baseline | undefined,
@@ -212,15 +220,16 @@ export function proposeHistory(
   const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
   const unkept = lengths.reduce((sum, length) => sum + length) - (endLsn - forkLsn);
   const replacedBytes = lengths.reduce((most, length) => (length > most ? length : most), unkept);
-  // Make up a term that wrote neither history, so that the replicas of both contradict the new baseline.
+  // Give the new baseline a made-up term in which neither history was written. The replicas of both histories then contradict the baseline,
+  // and none of them is trusted.
   const term = termAbove(known.term, 1n);
   const terms = [{ term, lsn: forkLsn }];
   return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
 }
 
 /**
- * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed must not get the made-up term: that would
- * restart the walproposer of a running compute whose history is given up.
+ * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed must not get the made-up term. A compute of a
+ * history that is given up may still be running, and a seed with that term would restart the compute's walproposer.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;

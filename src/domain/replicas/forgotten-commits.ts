@@ -9,10 +9,11 @@ import { type Baseline, baselineFrom } from '../history/record.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// Remembers commits that the pageserver has, but no replica ("The pageserver's position" in docs/internals/histories.md). Replicas that end
-// before the pageserver's position are hollow. But a crash can take the pageserver back to an earlier position, and those replicas would
-// then look healthy again. So the operator stores that position as the *owed* LSN, which the replicas have to reach as if they had
-// committed it. The baseline itself cannot be extended to that LSN, because the terms of that WAL are unknown.
+// Remembers commits that the pageserver has and that all replicas lack ("The pageserver's position" in
+// docs/internals/histories.md). Replicas that end before the pageserver's position are hollow. But a crash can take the pageserver
+// back to an earlier position, and those replicas would then look healthy again. So the operator stores the position from before
+// any crash as the *owed* LSN. A replica stays hollow until its WAL reaches the owed LSN. The baseline itself cannot be extended to
+// the owed LSN, because the terms of the missing WAL are unknown.
 
 /**
  * An LSN that is known to be committed, from the pageserver or a `peer_horizon_lsn`, but that neither the baseline nor any replica
@@ -25,25 +26,26 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Find no new LSN while the pageserver's position is unknown. The replicas would be hollow until a rescue, which needs that position.
+  // While the pageserver's position is unknown, use only the LSN that is stored already. A higher LSN would make the replicas hollow until
+  // a rescue, and no rescue can run without the pageserver's position.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
 }
 
 /**
- * The furthest commit that the replica knows of. That may be its `peerHorizonLsn`, because through the storage broker even a rolled-back
- * replica learns how far all members once were. That value is ignored while a compute is connected, because the compute will send the
- * missing WAL too.
+ * The furthest commit that the replica knows of: the higher of its `commitLsn` and its `peerHorizonLsn`. `peerHorizonLsn` can be the higher
+ * one, because the storage broker tells even a rolled-back replica how far all members once were. While a compute is connected, only
+ * `commitLsn` counts, because the compute will send the replica the missing WAL.
  */
 export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
   return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /**
- * `shownLsn` is a known commit that no responding replica reaches. This stores it in the baseline while a member does not respond, so
- * that the member is compared with it when it returns. The LSN is not stored as that member's own position, because one member alone may
- * merely lag.
+ * Stores `shownLsn` in the baseline while some member does not respond. `shownLsn` is known to be committed, but no responding replica
+ * reaches it. When the absent member returns, its WAL is compared with the stored LSN. The LSN is not stored as the absent member's own
+ * position, because a single member that lacks a commit may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -58,8 +60,8 @@ function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: reado
 }
 
 /**
- * Notes in the baseline that commits were overwritten, if the replicas lacked commits that the pageserver once had, and a new compute has
- * begun to write in their place.
+ * Notes in the baseline that commits were overwritten. That happens in two steps: the replicas lose commits that the pageserver once had,
+ * and then a newly elected compute writes other WAL at the same LSNs.
  */
 export function withForgottenCommits(
   known: Baseline | undefined,
@@ -85,8 +87,9 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term before the loss, taken from the baseline; undefined if the replicas' stored terms can be used for that. They cannot if a
- * compute was waiting for the members, because it may have been elected in a new term before the operator read them again.
+ * The last term before commits were lost, taken from the baseline. Undefined if the caller can use the terms that are stored for the
+ * replicas. Those stored terms may be too high if a compute was waiting for the members to return: the compute may have been elected in a
+ * new term before the operator read the members again.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
@@ -97,8 +100,8 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, it accepts only WAL that continues them,
- * and so cannot follow another history.
+ * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver accepts only WAL that
+ * continues these commits, and cannot follow another history.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

@@ -17,8 +17,9 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether a compute has sent the replica WAL beyond the pageserver's position, and it is still unproven that this WAL has the
- * pageserver's history. Either of two facts proves that: the replica has the pageserver's last commit, or the pageserver reads more WAL.
+ * Whether the replica has to wait for proof that it continues the pageserver's history. Proof is needed after a compute has sent the
+ * replica WAL beyond the pageserver's position. Either of two facts is proof: the replica has the pageserver's last commit, or the
+ * pageserver has read more WAL.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -31,9 +32,10 @@ export function awaitsPageserver(
   // The pageserver reads only committed WAL, so only the replica's commit position matters.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // Proof is needed if the replica was hollow at the last read. It is also needed if a compute streams to the replica, which that compute
-  // may have created and filled between two reads. The exception is a member that was unreachable when the loss was found, because it may
-  // have come back with its own disk.
+  // Proof is needed in two cases:
+  // - The replica was hollow at the last read.
+  // - A compute streams to the replica, and so may have created and filled it between two reads. This case does not apply to a member that
+  //   was unreachable when the loss was found, because that member may have come back with its old disk.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 
@@ -52,9 +54,9 @@ export function judgeByShortfall(
 }
 
 /**
- * Marks witnesses as hollow if they do not reach the pageserver's position, unless they may merely lag. The pageserver
- * reads only committed WAL, so a majority once had that position. The caller must read the pageserver before the
- * replicas.
+ * Marks witnesses as hollow if their WAL does not reach the pageserver's position, unless they may merely lag. The pageserver reads only
+ * committed WAL, so a majority of the members once had the WAL up to that position. The caller must read the pageserver's position first,
+ * and the replicas afterwards.
  */
 export function judgeByPageserver(ingested: Ingested | undefined, replicas: readonly Replica[]): readonly Replica[] {
   if (ingested === undefined || mayBeNew(ingested, replicas)) return replicas;
@@ -62,8 +64,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  // Count only the witnesses that are behind the pageserver, and not hollow replicas. A hollow replica may have been in the majority that
-  // committed the WAL, and then a witness that lacks this WAL may merely lag.
+  // If few enough witnesses are behind the pageserver, they may merely lag, and stay witnesses. Hollow replicas are not added to this
+  // count. A hollow replica may have been part of the majority that committed the WAL, so the commit did not need the lagging witness.
   if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
@@ -79,8 +81,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
  * after its last upload, that WAL must have come from replicas.
  */
 function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // If a restarted operator has not read the pageserver yet, a stored rescue plan (`shortfall`) shows that the timeline
-  // is not new.
+  // `uploadedLsn` is undefined if the operator has restarted and has not read the pageserver yet. In that case rely on `shortfall`, the
+  // stored note that all replicas were once behind the pageserver. That note shows that the timeline is not new.
   const hasIngested =
     uploadedLsn === undefined
       ? shortfall !== undefined

@@ -9,19 +9,17 @@ import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
 import { beginsEarlier, forkBetween, historyOf } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// How a compute refills a hollow replica. A compute that uses no membership generations creates a lost replica again,
-// empty.
-//
-// If the timeline has no generations, the compute also sends that replica the WAL, and the replica votes meanwhile although it
-// lacks commits. But if the compute still counts an old acknowledgement of that replica, it sends nothing until a fence makes it
-// forget that acknowledgement.
-//
-// If the timeline has generations, the new replica has no membership configuration, so it neither votes nor gets WAL. After a
-// fence its vote can do no harm, and the operator sends it the timeline's configuration.
+// How a hollow replica gets its WAL back from a compute. A compute that uses no membership generations creates a lost replica again, empty.
+// What follows depends on the timeline:
+// - Without generations, the compute sends the WAL to the new replica. Meanwhile the replica can vote, although it lacks commits.
+//   But the compute may still count an acknowledgement from the lost replica. The compute then sends no WAL until a fence has
+//   cancelled that acknowledgement.
+// - With generations, the new replica has no membership configuration, so it neither votes nor gets WAL. The operator first raises a fence,
+//   so that the replica's vote can do no harm. Then the operator sends the replica the timeline's configuration.
 
 /**
- * Keeps a replica hollow until it has everything that was committed at the previous read. Until then its vote could
- * lose commits.
+ * Keeps a hollow replica marked as hollow until it has all WAL that was committed at the previous read. Until then, the replica's vote
+ * could elect a compute that lacks commits.
  */
 export function stillHollow(input: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   const reported = witnessesOf(replicas).reduce((far, { status }) => maxLsn(far, status.commitLsn), INVALID_LSN);
@@ -37,9 +35,9 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Keeps all witnesses hollow if each of them was hollow at the previous read. This is for a timeline with unknown members, which
- * has no baseline. If all its replicas were rolled back, they may reach their old positions again with different WAL, so reaching
- * them proves nothing.
+ * Marks all replicas that look intact as hollow again, if every one of them was hollow at the previous read. This is for a timeline whose
+ * members are unknown, and which therefore has no baseline. After a rollback of all replicas, different WAL may fill them up to their old
+ * positions. So reaching the old positions does not prove that the lost WAL is back.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -48,8 +46,8 @@ export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: rea
 }
 
 /**
- * Whether a hollow replica lacks the timeline's generation. Its safekeeper then refuses votes and WAL, until somebody gives
- * it the configuration.
+ * Whether a hollow replica has an older generation than the timeline. The replica then neither votes nor accepts WAL, until it is sent the
+ * current membership configuration.
  */
 export function isBarred({ status }: Replica, { membership }: Members): boolean {
   return status !== undefined && status.membership.generation < membership.generation;
@@ -76,13 +74,13 @@ export function planRefill(
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
-  // Check that the witnesses really have the fence's term. A remembered fence may have reached no member: the operator may have put it off
-  // because an election was running, or may have lost its network.
+  // Check that the witnesses really have the fence's term. The operator may remember a fence that has reached no member, because a running
+  // election postponed the fence, or because the operator lost its network.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
-      // The replica gets the highest term of all members. It must not vote in an earlier term, in which the others may
-      // still have lacked commits.
+      // Raise the hollow replica to the highest term of all members, so that it cannot vote in an earlier term. In an earlier term the
+      // other members may still have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
@@ -90,9 +88,10 @@ export function planRefill(
     // not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // If the hollow replica can vote, raise the fence only when every witness has all committed WAL, so that the election after the fence
-  // cannot lose a commit. If it cannot vote, do not wait for that. On a busy timeline the witnesses would hardly ever look level, because
-  // each read shows a later commit than the read before.
+  // When the fence may be raised depends on whether the hollow replica can vote:
+  // - If it can vote, wait until every witness has all committed WAL, so that the election after the fence cannot lose a commit.
+  // - If it cannot vote (`isWaiting`), do not wait. On a busy timeline the wait would hardly ever end: the members are read one after
+  //   another, and each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
@@ -100,8 +99,8 @@ export function planRefill(
 }
 
 /**
- * Whether a connected compute can refill the replica. It cannot if the replica has committed another history, because a
- * safekeeper never truncates committed WAL.
+ * Whether a connected compute can send the hollow replica its missing WAL. That is impossible if the replica has committed another history,
+ * because a safekeeper never truncates committed WAL.
  */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;

@@ -24,8 +24,9 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
-  // After a safekeeper's crash, restart its pod without waiting. `restore` needs no grace period, and only `restore`
-  // can see whether a replica that was not loaded is still on the disk, where it would block a pull.
+  // If a replica is missing after its safekeeper has crashed, restart the pod without waiting for the grace period, which `restore` does
+  // not need. The replica may still be on the disk, although the safekeeper has not loaded it. Its directory would then block a pull, and
+  // only `restore` can see that directory.
   if (plan.kind === 'Wait' && plan.reason === 'GracePeriod')
     return replicas.find(({ mayBeUnloaded }) => mayBeUnloaded === true)?.id;
   if (plan.kind !== 'Blocked') return undefined;
@@ -37,8 +38,8 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
 }
 
 /**
- * Whether the repair raises a fence while a compute is connected. It does not for a stuck replica, which needs no copy.
- * Nor does it if the last intact replica is copied while a compute streams to that replica.
+ * Whether the repair raises a fence while a compute is connected. Two kinds of repair raise no fence: the restart for a stuck replica,
+ * which needs no copy, and the copy of the last intact replica while a compute streams to that replica.
  */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;

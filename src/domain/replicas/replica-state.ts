@@ -25,8 +25,8 @@ export interface Replica {
   /** A message that says why the replica is not `Present`; empty if it is. */
   readonly message: string;
   /**
-   * Set for a lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull
-   * can replace it.
+   * Set for a lost replica that was present until its safekeeper crashed. The replica's directory may still be on the disk, and would
+   * then make every pull fail.
    */
   readonly mayBeUnloaded?: boolean;
   /**
@@ -138,7 +138,7 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
   });
 }
 
-/** Says why the replica is hollow if it lacks WAL that others know it had; otherwise undefined. */
+/** Says why the replica is hollow, if the statuses in `peers` show that it has lost WAL; otherwise undefined. */
 function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): string | undefined {
   const horizon = peers.find((peer) => peer.peerHorizonLsn > status.flushLsn);
   if (horizon !== undefined) {
@@ -151,9 +151,10 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
 }
 
 /**
- * Says how the replica went back since an earlier read, if it did. That happens when an older disk was put back, or when the replica was
- * lost and created again. The commit position is compared first, because committed WAL is never truncated. The term and the start LSN may
- * look unchanged even in a new replica, because a compute gives it the current term and may give it the old start LSN.
+ * Says how the replica went back since an earlier read; undefined if it did not. A replica goes back when an older disk is put in,
+ * or when the replica is lost and created again. The best evidence is WAL that ends before the earlier commit position, because
+ * committed WAL is never truncated. The term and the start LSN are weaker evidence: a compute gives a new replica the current term,
+ * and may give it the old start LSN.
  */
 function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
   if (before === undefined) return undefined;
@@ -178,7 +179,7 @@ function list(names: readonly string[]): string {
   return names.length > 3 ? `${shown} and ${names.length - 3} more` : shown;
 }
 
-/** Whether the replica may be serving a compute. A safekeeper that refuses the operator's requests still might. */
+/** Whether the replica may be serving a compute. That is possible even if its safekeeper refuses the operator's requests. */
 export function mayServe({ state, status }: Replica): boolean {
   return status !== undefined || state === 'Unknown';
 }

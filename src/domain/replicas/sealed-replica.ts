@@ -16,8 +16,9 @@ import type { Replica } from './replica-state.ts';
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // Only a `restore` with a roster learns that a loss was accepted. Without a roster, a person has to lift the seal,
-  // and the operator finds out whether that was done only by trying a pull.
+  // `restore` learns from the pod's roster that a person has accepted a loss. If there is no roster, a restart does not help,
+  // and a person has to lift the seal. So plan no restart: the operator tries a pull instead, which is its only way to find out
+  // whether the seal was lifted.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
@@ -39,10 +40,11 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Plans the restart of a sealed member while a compute streams to the only intact replica. This happens when two pods could not reach
- * each other, and both sealed their replicas. After the restart `restore` copies the intact replica, if it finds the compute alive. There
- * is no such plan if the compute has already failed that test. Nor is there one if a person has accepted a loss, because the copy then
- * needs no compute.
+ * Plans the restart of a member with a sealed replica, while a compute streams to the only intact replica. This situation arises when two
+ * pods could not reach each other, and both sealed their replicas. After the restart, `restore` tests whether the compute is alive, and if
+ * so copies the intact replica. No restart is planned here in two cases:
+ * - The compute has already failed such a test.
+ * - A person has accepted a loss, so the copy does not depend on a compute.
  */
 export function planSealedBesideSurvivor(
   input: PlanInput,
@@ -55,7 +57,10 @@ export function planSealedBesideSurvivor(
   return untried.flatMap((each) => planSealed(input, each) ?? [])[0];
 }
 
-/** A sentence to add to the message about a timeline that no member has. It says that the timeline is sealed, and is empty otherwise. */
+/**
+ * If the timeline is sealed, a sentence that says so; otherwise an empty string. It is added to the message about a
+ * timeline that no member has.
+ */
 export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
   const isSealed = sealsOf(input).size > 0;
   return isSealed ? ' It is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';

@@ -26,14 +26,14 @@ export interface MemberFacts {
   readonly members: Ids;
   /** The members when all of them last had the timeline. */
   readonly membersWhenWhole: Ids;
-  /** Safekeepers that have had the timeline, or may have had it, since all members last had it. */
+  /** Safekeepers that have had a replica, or may have had one, at any time since the timeline last had all its replicas. */
   readonly holders: Ids;
   /** Whether the timeline has a membership configuration. */
   readonly isConfigured: boolean;
   readonly deletedOn: Ids;
   /**
-   * Whether the storage controller has reported the timeline's deletion. This is stored because the controller cannot
-   * report it once the tenant is detached.
+   * Whether the storage controller has reported that the timeline is deleted. The operator stores this, because the controller cannot
+   * report the deletion any more once the tenant is detached.
    */
   readonly isDeletedAtController: boolean;
   /**
@@ -49,14 +49,15 @@ export interface MemberFacts {
   /** Whether the successors of the `replaced` members have had the timeline. */
   readonly hasMoved: boolean;
   /**
-   * Whether the compute knows the new members: it was seen on the successors, or the storage controller has told it.
+   * Whether the compute knows the new members. Either the compute was seen connected to the successors, or the storage controller has sent
+   * the compute the new list.
    */
   readonly computeHasList: boolean;
 }
 
 /**
- * The stored position of a member's replica. Of a lost replica only the commit position is kept, so that a new replica in its place is
- * not compared with the old one's term and end.
+ * The stored position of a member's replica. When a replica is lost, only its commit position is kept. Its term and the end of its WAL are
+ * dropped, so that they are not compared with those of the replica that replaces it.
  */
 export type KnownPosition = RecordedReplica | Pick<RecordedReplica, 'commitLsn'>;
 
@@ -135,8 +136,9 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
- * How much committed WAL a member had when it was last read. Its own commit position may be too low, because a safekeeper forgets the
- * latest value when it restarts. So if its last WAL is of the baseline's term, all its WAL up to the baseline's end counts as committed.
+ * The LSN up to which a member had committed WAL when it was last read. The commit position that the member reported may be too low,
+ * because a safekeeper forgets the latest value when it restarts. So if the member's last WAL was written in the baseline's term, all of
+ * the member's WAL up to the baseline's end counts as committed.
  */
 export function committedOn(known: KnownPosition | undefined, baseline: Baseline | undefined): Lsn | undefined {
   if (known === undefined || !('term' in known) || known.lastLogTerm !== baseline?.term) return known?.commitLsn;
@@ -165,7 +167,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
       : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
-    // If a person has given up commits, a lost member is no longer expected to come back with them.
+    // If a person has given up commits, lower the commit position that is stored for a lost replica. The new replica in its place need
+    // not have those commits.
     const isGivenUp = kept !== undefined && known.commitLsn !== undefined;
     if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(known.commitLsn, kept.commitLsn) : known.commitLsn };
     // Keep the old position of a hollow replica. Otherwise a replica that went back would look healthy at its next
@@ -187,7 +190,7 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
 
 /**
  * The commit position to store for a replica, without the commits that a person has given up. The replica may still have those commits
- * until it is repaired. If they were stored, the copy that replaces it would look hollow.
+ * until it is repaired. If the stored position included them, the repaired replica would seem to have lost commits, and look hollow.
  */
 function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
   if (baseline?.decidedLsn === undefined) return log.commitLsn;
@@ -196,9 +199,9 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 }
 
 /**
- * If a hollow replica has all of the baseline, but a later LSN is known to be committed, stores that LSN as the replica's commit
- * position. The LSN is usually the pageserver's position. The replica then stays hollow until its WAL gets there, or until a person gives
- * that WAL up.
+ * Raises the stored commit position of a hollow replica to `owedLsn`, a committed LSN beyond the baseline's end. `owedLsn` is usually the
+ * pageserver's position. This is done only if the replica's WAL reaches the baseline's end. The replica then stays hollow until its WAL
+ * reaches `owedLsn`, or until a person gives the missing WAL up.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
@@ -254,8 +257,9 @@ export function migrateBaseline(
 }
 
 /**
- * Whether the stored positions agree with the pageserver's position: no replica was behind the pageserver when it was last read, and the
- * pageserver has all known commits. The replicas then need not be read again for this comparison.
+ * Whether the stored positions agree with the pageserver's position. They agree if the last known WAL of every replica reaches
+ * the pageserver's position, and the pageserver has all known commits. The operator then need not read the replicas again to
+ * compare them with the pageserver.
  */
 export function isExplained(
   { baseline, replicas }: Positions,
@@ -270,8 +274,8 @@ export function isExplained(
 }
 
 /**
- * Whether a lost replica had commits of today's history. If so, an old disk that appears in its place without those
- * commits is hollow, and not merely lagging.
+ * Whether the commit position that is stored for a lost replica lies within the timeline's current history. If so, the member must come
+ * back with those commits. If it comes back with an old disk that lacks them, the replica is hollow, and not merely lagging.
  */
 function isOwed(
   position: KnownPosition,

@@ -78,8 +78,8 @@ function repairOf({ id }: Replica, members: BadReplica['members'], origin?: BadR
 }
 
 /**
- * Why a compute was able to create this hollow replica, for the advice on how to prevent that. Undefined if the replica has the
- * timeline's membership configuration: it is then an old replica that was put back, and no compute has created it.
+ * Why a compute was able to create this hollow replica. The advice uses the result to say how to prevent a repeat. Undefined if the replica
+ * has the timeline's membership configuration, because the replica then comes from an old disk, and not from a compute.
  */
 function originOf(hollow: Replica, members: Members): BadReplica['origin'] {
   if (members.membership.generation === 0) return 'NoGenerations';

@@ -16,15 +16,15 @@ import { hasGoneOn, type Seed } from '../rescue/seed.ts';
  * baseline.
  */
 export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {
-  // Ignore a baseline that is older than the replica's start. A rescue or a compute has begun the timeline again since
-  // the roster was written, and the pageserver follows the new history.
+  // Ignore the baseline if the replica's WAL begins later than the baseline. In that case a rescue or a compute has begun the timeline
+  // again since the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
-  // Leave a replica with conflicting commits in place, so that the operator sees the conflict. Its vote does no more
-  // harm than the vote of a replica that lags.
+  // Leave a replica in place if its commits conflict with the baseline, so that the operator sees the conflict. The replica's vote does no
+  // more harm than the vote of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
-  // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue
-  // keeps, so two lagging replicas could elect a compute.
+  // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue keeps, so two lagging
+  // replicas could elect a compute that lacks part of that history.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks WAL of the history that a rescue keeps';
@@ -42,8 +42,10 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 }
 
 /**
- * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted a loss. That is so if
- * it has more of the baseline's history than the rescue's seed and every peer, and no peer has gone on with another history.
+ * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted a
+ * loss. Two conditions must hold:
+ * - The sealed replica has more of the baseline's history than the rescue's seed, and more than every peer.
+ * - No peer has gone on with another history.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;

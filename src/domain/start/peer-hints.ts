@@ -5,14 +5,16 @@ import type { Observation } from '../observation.ts';
 // What a stopped safekeeper may conclude about a timeline from its peers' responses alone.
 
 /**
- * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore ("Deleted
- * timelines" in docs/guides/restore.md). It is a leftover if the storage controller or the operator reports the
- * deletion, or if a peer reports it and only a minority still has the timeline. A peer that merely lacks the timeline
- * proves nothing: it may have been down when the timeline was created.
+ * Whether a timeline that is reported as deleted is only a leftover, which this safekeeper need not restore ("Deleted timelines" in
+ * docs/guides/restore.md). The timeline is a leftover in two cases:
+ * - The storage controller or the operator reports the deletion.
+ * - A peer reports the deletion, and only a minority still has the timeline.
+ * A peer that merely lacks the timeline proves nothing, because that peer may have been down when the timeline was created.
  *
- * In two cases the timeline is restored all the same. A compute still uses it, and would create an empty replica here,
- * which can vote. Or the operator last said that the timeline `isWanted`, and a peer has a replica: the responses
- * "deleted" may then come from a rescue that has begun since.
+ * There are two exceptions, in which the timeline is restored all the same:
+ * - A compute still uses the timeline. The compute would create an empty replica here, and that replica could vote.
+ * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. The peers that respond "deleted" may then
+ *   have been excluded by a rescue that has begun since.
  */
 export function isLeftover(
   observation: Observation,
@@ -31,7 +33,7 @@ export function isLeftover(
   return areAllReachable && 2 * without.length >= peers.length;
 }
 
-/** The furthest WAL that a peer reports, and the LSN that a peer knows all members to have. */
+/** The highest `flush_lsn` and the highest `peer_horizon_lsn` that any peer reports. */
 export interface PeerPositions {
   readonly flushLsn: Lsn;
   readonly peerHorizonLsn: Lsn;

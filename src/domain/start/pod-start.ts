@@ -78,8 +78,8 @@ export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: Pod
 }
 
 /**
- * Whether the roster was written for another pod. Backup tools copy pods with their annotations, and the peers in such
- * a roster are the safekeepers of the original.
+ * Whether the roster was written for another pod. That happens when a backup tool copies a pod with its annotations. The copied roster then
+ * names the peers of the original pod.
  */
 export function isForeign(roster: RosterAddress, own: RosterAddress): boolean {
   return differ(roster.namespace, own.namespace) || differ(roster.pod, own.pod);

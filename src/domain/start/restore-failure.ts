@@ -1,4 +1,4 @@
-/** Why `restore` has left timelines incomplete. If there are several reasons, this is the most important one. */
+/** Why `restore` has left timelines incomplete. If there are several reasons, only the most important one is given. */
 export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
@@ -16,8 +16,8 @@ export interface RestoreFailure {
 export const REMOTE_WAL_UNREADABLE = 'RemoteWalUnreadable';
 
 /**
- * Reasons that a retry does not remove, because their cause is the program or its settings. Unreachable peers, a full
- * disk or a broken copy may be different next time.
+ * Reasons for failures that a retry cannot cure, because the cause is in the program or its settings. Other failures, such as an
+ * unreachable peer, a full disk or a broken copy, may be gone at the next attempt.
  */
 const LASTING: ReadonlySet<string> = new Set([
   'PostgresVersionUnknown',

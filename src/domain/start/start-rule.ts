@@ -11,9 +11,7 @@ export type OwnState =
   | 'Sealed'
   /** The replica may have forgotten a vote or lost its last WAL: it is hollow, or its control file or last segment is bad. */
   | 'Unfit'
-  /**
-   * The replica knows its votes and where its log ends, but its older WAL is damaged, or somebody wants it replaced.
-   */
+  /** The replica still has its votes and the end of its WAL. But its older WAL is damaged, or somebody has asked to replace the replica. */
   | 'Doubted'
   /** `restore` found no fault, but could not read the replica, or could not compare it with its peers. */
   | 'Unjudged';
@@ -44,23 +42,24 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // This replica has its votes and its last WAL, so its vote cannot lose a commit. It is therefore sealed only if it will soon be
-    // replaced. It may even be the best replica there is: all members may have the same damage, or a repair may have been requested for all
-    // at once.
+    // This replica still has its votes and its last WAL, so letting it vote cannot lose a commit. Therefore seal it only if a good
+    // copy will soon replace it. There may be no better replica: all members may have the same damage, or somebody may have asked
+    // to repair all members at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // Do not seal if `fencing` delays the copy until no compute is connected. That wait can last for hours, and the other
-    // members' files have not been checked yet.
+    // Do not seal if `spec.recovery.fencing` delays the copy until no compute is connected. That wait can last for hours. Also, the other
+    // members' WAL files are checked only after the wait, so it is still unknown whether a good copy exists.
     return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
-  // If a person has ordered the start, a timeline that no member has stays unsealed, so that a compute can begin it
-  // again at the pageserver's position.
+  // If no member has the timeline, and a person has ordered the safekeeper to start, do not seal the timeline. A compute can then begin the
+  // timeline again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // With generations, a missing timeline is sealed only if other members may have lost it too. If a compute creates the replica again, that
-  // replica lacks the generation, and could win an election only together with a second such replica. So for a single loss a seal is not
-  // needed, and it has a cost: the operator can pull a missing replica, but has to restart the pod for a sealed one. After a lost quorum a
-  // seal is always needed, because the operator then pulls nothing by itself, and there may be two such replicas.
+  // With generations, a missing timeline is sealed only if other members may have lost it too. If a compute creates the replica again, the
+  // empty replica lacks the generation. It can then elect a compute only together with a second empty replica.
+  // - After a single loss there is no second empty replica, so no seal is needed. A seal would even have a cost: the operator can pull a
+  //   missing replica, but has to restart the pod to replace a sealed one.
+  // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator pulls nothing by itself.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
@@ -77,21 +76,22 @@ export function isWorthWaiting(
   // Do not wait for a missing timeline with generations: the operator can pull it while the safekeeper runs.
   if (own === 'Missing' && hasGeneration === true) return false;
   const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
-  // Do not wait if the quorum is lost. If an operator tracks the timeline, its rescue needs running safekeepers. And if
-  // the other members have kept their disks but lack the timeline, it was most likely deleted.
+  // If the quorum is lost, do not wait in these two cases:
+  // - An operator tracks the timeline. A rescue by that operator needs running safekeepers.
+  // - The other members have kept their disks, but lack the timeline. The timeline was then most likely deleted.
   return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
 /**
- * How much longer a safekeeper waits if it lets a peer start first (`yieldsToPeer`). That is enough for the peer to end its own
- * wait, and to start.
+ * How much longer a safekeeper waits if it lets a peer start first (`yieldsToPeer`). This time is enough for the peer to finish its own
+ * wait in `restore`, and to start.
  */
 export const YIELD_MS = 10_000;
 
 /**
- * Whether this safekeeper waits longer for intact peers, so that a peer which is also still in `restore` starts first.
- * Otherwise two safekeepers that wait for each other would both seal the timeline, and neither could then be restarted
- * for its repair.
+ * Whether this safekeeper stays longer in `restore`, so that a peer with a lower id, which is also in `restore`, starts first.
+ * Otherwise two safekeepers that wait for each other would give up together, and both seal the timeline. Neither could then be
+ * restarted to replace its seal.
  */
 export function yieldsToPeer(observation: Observation, ownId: SafekeeperId): boolean {
   return [...observation.values()].some(({ id, answer }) => id < ownId && 'isRestoring' in answer);
@@ -109,12 +109,13 @@ export interface Hearsay {
 }
 
 /**
- * Whether `restore` knows every timeline that belongs on an empty disk. That matters because an unknown timeline cannot be sealed. A
- * timeline usually has three members, so two peers have it. If at most one peer is unreachable or empty, the timeline is therefore on
- * some peer's list.
+ * Whether `restore` knows every timeline that belongs on an empty disk. That matters because `restore` cannot seal a timeline of which it
+ * does not know. A timeline usually has three members, so two peers have it. If at most one peer is unreachable or empty, at least one of
+ * those two peers lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // No peer has a timeline. If the operator expects some, wait: wrong volumes are more likely than three lost disks.
+  // No peer has any timeline. If the operator knows that timelines exist, keep waiting: it is more likely that the pods have mounted the
+  // wrong volumes than that three disks are lost.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }
@@ -136,9 +137,9 @@ export interface Refilled {
 export const INTERRUPTED = 'Interrupted';
 
 /**
- * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. A safekeeper whose disk was in use
- * always starts. On an empty disk, `restore` keeps trying unless `prefersSeals` is set: otherwise a peer that is merely late
- * would leave a replica sealed until a person acts.
+ * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. With `--on-partial continue`, a safekeeper
+ * starts as soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for, unless
+ * `prefersSeals` is set. If `restore` gave up at once, a peer that is merely late would leave a replica sealed until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;

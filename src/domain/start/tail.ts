@@ -1,12 +1,14 @@
 import { minLsn } from '../lsn.ts';
 import { historyOf, type Log, relate } from '../history/history.ts';
 
-// "The last copy stays" in docs/internals/starts.md. A replica's *tail* is its WAL after the commit position in its control file.
-// Neon saves that position only every five minutes, so a tail may have acknowledged commits. A compute may still truncate it.
+// A replica's *tail* is its WAL after the commit position in its control file. Neon saves that position only every five minutes, so a tail
+// may contain acknowledged commits. A compute may truncate the tail all the same ("The last copy stays" in docs/internals/starts.md).
 
 /**
- * `Committed`: a peer knows all of the tail to be committed, and lets no compute truncate it. `Contradicted`: a peer has another
- * history in its place. `Unconfirmed`: no peer shows either.
+ * What the peers show about a replica's tail.
+ * - `Committed`: a peer has the whole tail as committed WAL, and so lets no compute truncate that WAL.
+ * - `Contradicted`: a peer has different WAL at the tail's LSNs.
+ * - `Unconfirmed`: no peer shows either.
  */
 export type TailState = 'Committed' | 'Contradicted' | 'Unconfirmed';
 
