@@ -10,8 +10,9 @@ export type Terminating =
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /**
- * Decides what to do about an object that is being deleted; undefined if it is not being deleted. The operator no longer manages such an
- * object. So if a finalizer keeps the object from disappearing, its status must be changed, or it would go on saying that all is safe.
+ * Decides what to do about an object that is being deleted. Undefined if the object is not being deleted. The operator no longer manages
+ * such an object, but a finalizer may keep the object from disappearing. The object's status must then be changed, or the status would go
+ * on saying that all is safe.
  */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,

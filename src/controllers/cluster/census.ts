@@ -38,13 +38,13 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * One timeline, as `tenant/timeline`, whose term is higher than a fence would choose now. A fence derives its term from the current time,
-   * so this term lies in the future by the operator's clock.
+   * An example, as `tenant/timeline`, of a timeline whose term is higher than the term that a fence would choose now. A fence derives its
+   * term from the current time, so by the operator's clock such a term lies in the future.
    */
   readonly aheadOfClock: string | undefined;
   /**
    * Safekeepers to which a compute does not stream, as in `maintenance.detached`. Timelines with a replaced member are left out, because it
-   * is expected that their computes do not know the successor yet.
+   * is normal that such a timeline's compute does not know the successor yet.
    */
   readonly detached: readonly SafekeeperId[];
 }
@@ -52,9 +52,10 @@ export interface Census {
 const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying', 'Rescuing']);
 
 /**
- * Counts the timelines, and decides whether a safekeeper may be stopped. A timeline without a replica to spare forbids that: its commits
- * would stop, and one more lost disk could lose commits. A running migration forbids it too. If a safekeeper is down when a migration takes
- * a timeline away from it, the storage controller deletes that replica later, and that deletion also removes WAL from remote storage.
+ * Counts the timelines, and decides whether a safekeeper may be stopped. Two things forbid a stop:
+ * - A timeline has no replica to spare. Its commits would stop, and one more lost disk could lose commits.
+ * - A migration is running. If a timeline leaves a safekeeper that is down, the storage controller deletes the old replica later, and that
+ *   deletion also removes WAL from remote storage.
  */
 // oxlint-disable-next-line complexity
 export function takeCensus(
@@ -100,7 +101,7 @@ export function takeCensus(
   const detached = sortedIds(holding.flatMap(({ verdict }) => verdict?.detached ?? []));
   const { unnamedCount } = table;
   const outsideCount = unnamedCount + table.unseenCount;
-  // If no safekeeper responds, nothing is known, and none may stop.
+  // If no safekeeper responds, the state of the timelines is unknown, so no safekeeper may be stopped.
   const isUnknown = outsideCount > 0 || !ids.some(isUp);
   const allowed = holding.length === 0 && !isUnknown;
   const isNeeded = (id: SafekeeperId) => isUnknown || isMoving || holding.some((record) => dependsOn(record, id, isUp));

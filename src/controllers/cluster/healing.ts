@@ -28,7 +28,7 @@ export function healingOf(
   if (remaining === undefined) return last;
   if (remaining === 0) return undefined;
   if (last === undefined) return { by, startedAt: formatTimestamp(wallTimeMs), restored: 0, remaining };
-  // Keep the old estimate while a refill makes no progress, so that it shows as overdue.
+  // While a refill makes no progress, keep the old estimate of its end time, so that the refill shows as overdue.
   if (by === 'Restore' && remaining === last.remaining) return last;
   const healed = by === 'Restore' ? last.remaining - remaining : healedBetween(before.timelines ?? counts, counts);
   return withPace(

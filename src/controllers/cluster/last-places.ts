@@ -5,8 +5,8 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 type Entry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 
 /**
- * Adds the last known pod and node to unreachable safekeepers that have no pod now. People need to know them most
- * during such an outage.
+ * For each unreachable safekeeper that has no pod now, adds the name of its last known pod and node to its status entry. People need these
+ * names most while the safekeeper is down.
  */
 export function withLastPlaces(
   entries: readonly Entry[],
@@ -18,7 +18,7 @@ export function withLastPlaces(
     if (entry.pod !== undefined || entry.reachable) return entry;
     const last = before.find(({ id }) => id === entry.id);
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
-    // Do not name a pod that another entry already has, because commands look a safekeeper up by its pod's name.
+    // Do not name a pod that already appears in another safekeeper's entry, because commands find a safekeeper by the name of its pod.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
     // Match by pod name, because a `restore` without a roster does not report its id.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);

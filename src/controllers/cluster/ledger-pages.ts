@@ -6,14 +6,15 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { PageStore } from '../state/ledger.ts';
 import { unlessGone } from '../timeline/stale-input.ts';
 
-// Access to the ConfigMaps of the ledger. They have no owner reference to the SafekeeperCluster, because Argo CD would then refresh its
-// application at every write to them. So Kubernetes does not delete them with the cluster, and the operator has to.
+// Access to the ConfigMaps of the ledger. The ConfigMaps have no owner reference to the SafekeeperCluster, because with such a reference
+// Argo CD would refresh its application at every write of the ledger. So Kubernetes does not delete the ConfigMaps together with the
+// SafekeeperCluster, and the operator has to clean them up.
 
 export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergePatch'>;
 
 /**
- * Tells Stakater's Reloader to ignore the ledger. It would otherwise restart the safekeepers at every write, if their
- * template mounts the ledger.
+ * Tells Stakater's Reloader to ignore the ledger's ConfigMaps. If the safekeepers' pod template mounts these ConfigMaps, Reloader would
+ * otherwise restart the safekeepers at every write of the ledger.
  */
 const annotations = { 'reloader.stakater.com/ignore': 'true' };
 
@@ -49,8 +50,8 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
 }
 
 /**
- * Removes the data of deleted clusters from the ledger's ConfigMaps. The ConfigMap for recent changes (`JOURNAL`) is cleaned last. So if
- * that ConfigMap has no data of a deleted cluster, the other ConfigMaps have none either, and need not be read.
+ * Removes the data of deleted clusters from the ledger's ConfigMaps. The ConfigMap for recent changes (`JOURNAL`) is always cleaned last.
+ * So if `JOURNAL` has no data of a deleted cluster, the other ConfigMaps are already clean, and need not be read.
  */
 export async function removeOrphanedPages(
   client: LedgerClient,

@@ -41,12 +41,13 @@ const IDLE_PAUSE_MS = 5_000;
 const CHECK_INTERVAL_MS = 60_000;
 const LAG_MS_MAX = 60_000;
 /**
- * How long a forbidden read of the ledger is retried. After that the operator goes on without it, because a missing
- * permission must not stop all healing.
+ * How long the operator retries when the API server forbids reading the ledger. After this time the operator goes on without the ledger,
+ * because a missing permission must not stop all healing.
  */
 const PERMISSION_WAIT_MS = 60_000;
 /**
- * The time limit for writing the ledgers when the operator stops. It is short, because the next leader waits for that.
+ * The time limit for writing the ledgers when the operator stops. The limit is short, because the next leader cannot take over before these
+ * writes have ended.
  */
 const LAST_SAVE_TIMEOUT_MS = 2_000;
 const LOGGED_NAMES_MAX = 20;
@@ -79,8 +80,8 @@ export class Ledgers {
     try {
       await ledger.load(signal);
     } catch (error) {
-      // If the operator has no permission to read the ConfigMaps, go on without the ledger: it could not have stored one either. The first
-      // attempt to write will report the missing permission.
+      // Go on without the ledger if the operator may not read its ConfigMaps. An operator without that permission has probably never stored
+      // a ledger. The first attempt to write the ledger will report the missing permission.
       if (!isApiError(error, 'Forbidden') || this.awaitsPermission(cluster)) throw error;
     }
     this.refusedSinceMs.delete(keyOf(cluster));
@@ -118,9 +119,9 @@ export class Ledgers {
   }
 
   /**
-   * Whether to keep waiting for the permission to read a ledger that is known to exist. A refusal may be temporary, for
-   * example while roles are replaced. If the operator went on, its first write would destroy a ledger that it has never
-   * read.
+   * Whether to try again after the API server has forbidden reading a ledger that, according to the cluster's status, exists. The
+   * permission may be missing only briefly, for example while roles are replaced. If the operator went on without reading the ledger, its
+   * first write would destroy the stored entries.
    */
   private awaitsPermission(cluster: SafekeeperCluster): boolean {
     const nowMs = this.options.clock.monotonicMs();
@@ -157,8 +158,8 @@ export class Ledgers {
   }
 
   /**
-   * Moves entries from the ledger's ConfigMap for recent changes to its other ConfigMaps. A failure is only logged, because the entries
-   * then stay where they are, and nothing is lost.
+   * Moves entries from the ledger's ConfigMap for recent changes to the ledger's long-term ConfigMaps. A failure is only logged, because
+   * the entries then stay in the ConfigMap for recent changes, and nothing is lost.
    */
   private async compact(key: ObjectKey, ledger: Ledger, signal: AbortSignal): Promise<number> {
     try {

@@ -21,8 +21,8 @@ export function repairsOf(
   cluster: ClusterRuntime,
   crashing: readonly SafekeeperId[] = [],
 ): ReturnType<typeof findRepairs> {
-  // Restart no safekeeper during a migration. If a safekeeper is down when a migration takes a timeline away from it, the storage
-  // controller deletes that replica later, and that deletion also removes the timeline's WAL from remote storage.
+  // Restart no safekeeper during a migration. If a timeline leaves a safekeeper that is down, the storage controller deletes the old
+  // replica later, and that deletion also removes the timeline's WAL from remote storage.
   if (cluster.migrations?.isBusy === true) return new Map();
   const isAutomatic = cluster.spec.recovery.mode === 'Automatic';
   const records = [...cluster.timelines.values()];
@@ -41,7 +41,9 @@ export function restartsWith({ timelines }: ClusterRuntime, id: number): number[
   return group.includes(id) ? group.filter((other) => other !== id) : [];
 }
 
-/** The safekeepers that the operator may restart for a repair. If there are none, those that a person may restart. */
+/**
+ * The safekeepers that the operator may restart for a repair. If there are none, the safekeepers that a person may restart for a repair.
+ */
 function repairableIds(cluster: ClusterRuntime): number[] {
   const own = repairsOf(cluster);
   if (own.size > 0 || cluster.migrations?.isBusy === true) return [...own.keys()];
@@ -88,7 +90,8 @@ export function maintenanceOf(
 }
 
 function placeOf({ pods, safekeepers }: ClusterRuntime, id: SafekeeperId, url: string) {
-  // If the safekeeper has no pod, do not look one up by its old address, which may belong to another safekeeper's pod by now.
+  // If the safekeeper has no pod, do not search for a pod by the safekeeper's old address. Another safekeeper's pod may have that address
+  // by now.
   const pod =
     safekeepers.get(id)?.isAbsent === true
       ? undefined

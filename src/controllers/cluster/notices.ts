@@ -55,8 +55,9 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // The status names the Lease of the operator that manages the cluster. A different Lease there shows that a second operator is running
-    // only if it has replaced ours. If the status has never named ours, the other Lease may be left from an earlier installation.
+    // The status names the Lease of the operator that manages the cluster. Report a second operator only if the status once named our Lease
+    // and now names a different Lease. If the status has never named our Lease, the different Lease may be left from an earlier
+    // installation.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(
@@ -122,8 +123,8 @@ function when<Detail>(detail: Detail | undefined, describe: (detail: Detail) => 
 }
 
 /**
- * The message for each problem that exists, by reason. `LeftoverSeals` also carries its advice, which names pods; the advice for the other
- * reasons is fixed.
+ * The message for each current problem, by the problem's reason. Most reasons have fixed advice. `LeftoverSeals` carries its own advice as
+ * well, because that advice names pods.
  */
 type Problems = { readonly [Key in keyof typeof NOTICE_STEPS]?: string | undefined } & {
   readonly LeftoverSeals?: Alarm | undefined;

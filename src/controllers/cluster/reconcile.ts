@@ -62,7 +62,10 @@ const SETTLING_POLL_MS = 100;
  */
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
-  /** For each cluster, its members, spec, pause and reachability at the time when its timelines were last enqueued. */
+  /**
+   * For each cluster, what its timelines depended on when they were last enqueued: the safekeepers, which of them were reachable, the spec
+   * and the pause.
+   */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   private readonly refills: Refills;
 
@@ -121,8 +124,9 @@ export class ClusterReconciler {
   };
 
   /**
-   * The newest cached version of the SafekeeperCluster, if its settings are unchanged. `ClusterSummary` may write the status during a scan.
-   * The API server would then refuse a write that is based on the older version, and the whole scan would be repeated.
+   * Returns the newest cached version of the SafekeeperCluster, or `object` if the settings have changed since. A newer version can exist
+   * because `ClusterSummary` may write the status during a scan. The API server would refuse a status write based on the older version, and
+   * the whole scan would be repeated.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
@@ -185,8 +189,8 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the cluster's `ClusterRuntime` with the current spec and credentials. A new one is not visible to other
-   * controllers before its first scan. Without usable credentials this writes a status and returns undefined.
+   * Returns the cluster's `ClusterRuntime` with the current spec and credentials. A newly created `ClusterRuntime` is hidden from the other
+   * controllers until its first scan. If the credentials are unusable, the function reports that in the status and returns undefined.
    */
   private async connect(
     object: SafekeeperCluster,
@@ -242,7 +246,8 @@ export class ClusterReconciler {
       search = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
       cluster.searchPods(search);
     }
-    // Never forget a replaced safekeeper: a StatefulSet keeps its pod, which must not be mistaken for a new safekeeper.
+    // Never forget a safekeeper that `spec.replace` names. The StatefulSet keeps that safekeeper's pod, and the operator would mistake the
+    // pod for a new safekeeper.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
     const found = await search.refresh(object, cluster.podWatch.lister(client, object.status), mayForget, signal);
     if (found.kind === 'Problem') {
@@ -262,7 +267,7 @@ export class ClusterReconciler {
     if (options !== undefined) podWatch.watch(metadata.namespace, selector, options, connection.closed);
   }
 
-  /** Safekeepers that an earlier search has found, and that the changed settings do not exclude. */
+  /** The safekeepers that were found under the previous `spec.discovery`, except those whose pods the new selector no longer matches. */
   private async knownBefore(
     object: SafekeeperCluster,
     { podSearch, discovery, safekeepers }: ClusterRuntime,
@@ -278,7 +283,10 @@ export class ClusterReconciler {
     return new Map([...safekeepers.keys()].filter((id) => !excluded.has(id)).map((id) => [id, undefined]));
   }
 
-  /** Whether no older SafekeeperCluster has the same safekeepers. If one has, this writes a status that says so. */
+  /**
+   * Returns true if this cluster may manage its safekeepers. If an older SafekeeperCluster already has one of them, the function reports
+   * the duplicate in this cluster's status and returns false.
+   */
   private async isFirst(object: SafekeeperCluster, cluster: ClusterRuntime, signal: AbortSignal): Promise<boolean> {
     const pods = new Map(cluster.pods.map((pod) => [pod.url, pod]));
     const present = [...cluster.safekeepers.values()].filter(({ isAbsent }) => !isAbsent);
@@ -321,8 +329,8 @@ export class ClusterReconciler {
     if (this.circumstances.has(cluster)) return;
     registry.set(cluster.key, { kind: 'Usable', cluster });
     void cluster.schedule.run(cluster.connection.closed);
-    // Enqueue objects that are not in the `TimelineTable`: they were created during the first scan, or are being
-    // deleted.
+    // Enqueue the SafekeeperTimelines whose timeline is not in the `TimelineTable`. Such an object was created during the first scan, or is
+    // being deleted.
     for (const key of objects.byIndex('cluster', cluster.key).map(timelineKeyOf)) {
       if (cluster.timelines.get(splitTimelineKey(key).name) === undefined) enqueueTimeline(key, 'routine');
     }

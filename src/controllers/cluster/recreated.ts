@@ -11,10 +11,10 @@ export interface Recreated {
 }
 
 /**
- * Finds replicas that were lost, and that a compute has created again, since the scan `before`. Such a replica is easy to miss: a compute
- * creates it within a second, and may have sent it all WAL by now. Without membership generations Neon stores no creation time, so the
- * safekeeper's metrics are used instead. They show that the new process has written the replica's WAL from its very start, although the old
- * process already had the timeline. Throws only if the signal is aborted.
+ * Finds the replicas that, since the scan `before`, were lost and then created again by a compute. Such a replica is easy to miss: a
+ * compute creates it within a second, and may have sent it all WAL by now. Without membership generations Neon stores no creation time, so
+ * the safekeeper's metrics are used instead. A replica was created again if the safekeeper has restarted, already had the timeline before
+ * the restart, and has written the timeline's WAL from the very start since. Throws only if the signal is aborted.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,

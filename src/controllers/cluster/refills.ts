@@ -7,15 +7,15 @@ import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /**
- * The time between two readings of a refill's progress. The first reading is also delayed by this time, because most pods have started by
- * then and need no reading.
+ * The time between two readings of a refill's progress. The first reading is also delayed by this time, because `restore` has finished by
+ * then in most pods, so that no reading is needed.
  */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;
 
 /**
- * Adds the header that peers send to a running `restore`. Without it, `restore` does not list the timelines on its
- * disk.
+ * A client for a running `restore`. It adds the HTTP header with which the `restore` containers of other pods identify themselves. Without
+ * that header, `restore` does not list the timelines on its disk.
  */
 class RestoreClient extends SafekeeperClient {
   protected override toRequest(call: Call): HttpRequest {
@@ -23,7 +23,9 @@ class RestoreClient extends SafekeeperClient {
   }
 }
 
-/** Reads the progress of `restore` on safekeepers that wait for it. The result is only shown, and decides nothing. */
+/**
+ * Reads the progress of `restore` in the pods whose safekeeper has not started yet. The progress is only shown, and affects no decision.
+ */
 export class Refills {
   private readonly clock: Clock;
   private readonly dueAtMs = new WeakMap<ClusterRuntime, number>();

@@ -65,8 +65,8 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
 }
 
 /**
- * Whether `restore` is running in the pod. The pod is looked up by name too, because the scan links a new pod to a
- * known safekeeper only if it has the old pod's address.
+ * Whether `restore` is running in the pod. Looking at the safekeeper `id` is not enough, so the pod is also looked up by name. If a new pod
+ * has a different address than the old pod, the scan does not know yet which safekeeper the new pod belongs to.
  */
 function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: number | undefined): boolean {
   const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;
@@ -77,8 +77,8 @@ function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: 
 }
 
 /**
- * Whether this safekeeper's healthy timelines have all been read since `sinceMs`. Those that have not are prioritized.
- * Timelines that need attention are left out, because they are read often anyway.
+ * Whether all healthy timelines of this safekeeper have been read since `sinceMs`. Timelines that have not been read are scheduled to be
+ * read first. Timelines with a problem are left out, because the operator reads them often anyway.
  */
 function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, sinceMs: number): boolean {
   const older = [...timelines.values()].filter(
@@ -90,8 +90,8 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
 }
 
 /**
- * Stores what will happen to each safekeeper's bad replicas. The timelines for which that has changed are reconciled
- * first, so that their status shows it at once.
+ * Stores, for each safekeeper, whether and when its pod will be restarted to repair its bad replicas. If that has changed for a safekeeper,
+ * the timelines that wait for the repair are reconciled first, so that their statuses show the change at once.
  */
 function expectRepairs(
   cluster: ClusterRuntime,

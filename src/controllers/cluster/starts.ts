@@ -2,9 +2,9 @@ import type { SafekeeperClusterStatus, Start } from '../../api/cluster-status.ts
 import { formatTimestamp } from '../../base/clock.ts';
 
 /**
- * For each safekeeper that is starting, since when: since its pod was deleted for a repair, or since its `restore` container first
- * responded. An entry stays until the safekeeper itself responds, so that a start which keeps failing is eventually reported as overdue.
- * These times affect only messages, never a decision.
+ * For each safekeeper that is starting, the time at which the start began. That is when its pod was deleted for a repair, or else when its
+ * `restore` container first responded. An entry stays until the safekeeper itself responds, so that a start which keeps failing is
+ * eventually reported as overdue. These times affect only messages, never a decision.
  */
 export function startsOf(
   safekeepers: NonNullable<SafekeeperClusterStatus['safekeepers']>,

@@ -100,7 +100,8 @@ export function buildProblemStatus(
     observedGeneration: generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    // Keep the list of safekeepers if it was found with the current spec. Their pods may be gone by the time the problem is solved.
+    // Keep the stored list of safekeepers, unless the spec has changed since they were found. Their pods may be gone by the time a person
+    // has solved the problem, and the safekeepers could then not be found again.
     safekeepers: object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined,
     missing: object.status?.missing,
     baselines: object.status?.baselines,
@@ -121,7 +122,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
-      // After a lost quorum, a change of the message is written too, because it says whether `rescue` could begin.
+      // While a timeline has lost its quorum, a changed message alone causes a write, because the message says whether the command `rescue`
+      // could begin.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
       // Sorted, because the API server returns fields in another order.
       Object.entries(timelines ?? {})
@@ -180,7 +182,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
 function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: SafekeeperClusterStatus): boolean {
   return safekeepers.some(({ id, disk }) => {
     const known = before.safekeepers?.find((each) => each.id === id)?.disk;
-    // Do not write the status only because the free space has become unknown. After a restart the operator has not read it yet.
+    // Do not write the status only because a disk's free space has become unknown. The free space is unknown after every restart of the
+    // operator, until the operator has read it again.
     if (disk === undefined || known === undefined) return disk !== undefined;
     return Math.abs(disk.freeBytes - known.freeBytes) > disk.capacityBytes / 100;
   });
@@ -239,7 +242,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
   } = census;
   const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
   const lost: Condition = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost', message };
-  // With unknown members and missing or unreachable replicas, it is not known whether a majority is left.
+  // If a timeline's members are unknown and some of its replicas are missing or unreachable, nobody can tell whether a majority is left.
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );

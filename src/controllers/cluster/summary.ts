@@ -26,14 +26,14 @@ const INTERVAL_MIN_MS = 1_000;
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
 /**
- * While timelines change, the cluster's status is updated at least this often, so that people see current figures. The interval is longer
- * only if building the status would otherwise take a larger share of the time than `URGENT_SHARE_MAX`.
+ * While timelines change, the cluster's status is updated at least this often, so that people see current figures. The exception is a
+ * status that is very slow to build: the interval then grows, so that building takes at most the share `URGENT_SHARE_MAX` of the time.
  */
 const ROUTINE_INTERVAL_MS = 10_000;
 
 /**
- * Updates a cluster's status when its timelines change between two scans. A loss of redundancy is urgent and has its
- * own rate limit, because evictions are blocked only after the update.
+ * Updates a cluster's status when its timelines change between two scans. When a timeline loses redundancy, the update is urgent, because
+ * evictions of safekeeper pods are blocked only once the status shows the loss. Urgent updates have their own rate limit.
  */
 export class ClusterSummary {
   private readonly options: ClusterSummaryOptions;

@@ -17,8 +17,8 @@ import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
   /**
-   * The causes of the cluster's problem. The cluster's message ends with advice for them. Absent if the advice is given elsewhere: in the
-   * timelines' statuses, or in the status of a node outage.
+   * The causes of the cluster's problem. The cluster's message ends with advice for these causes. The field is absent if the advice is
+   * given elsewhere: in the timelines' statuses, or in the status entry about a node that is down.
    */
   readonly causes?: readonly Cause[] | undefined;
 }
@@ -233,8 +233,8 @@ function allDisksEmpty(count: number): ClusterVerdict {
 }
 
 /**
- * Safekeepers in `spec.replace` that have a pod in which `restore` is running. `restore` never lets such a safekeeper start, and the
- * operator no longer expects it to respond.
+ * The safekeepers that `spec.replace` names as replaced, and whose pod is running `restore`. `restore` never lets a replaced safekeeper
+ * start, and the operator no longer expects a response from that safekeeper.
  */
 function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
   return [...spec.replace.keys()].filter(
@@ -280,7 +280,8 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // Prefer a pod's problem to a safekeeper's. The pod's says what is wrong, whereas the safekeeper's only says that no pod responds.
+  // Put the problems of pods first. A pod's problem says what is wrong, whereas an unreachable safekeeper's problem only says that no pod
+  // responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
@@ -318,8 +319,9 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
 }
 
 /**
- * The conditions and the message of a cluster whose safekeepers all respond, but in which some timelines lack a replica. `Ready` gets the
- * reason `ReplicaLost` if any timeline has that reason, and otherwise the alphabetically first of the timelines' reasons.
+ * The conditions and the message of a cluster in which all safekeepers respond, but some timelines lack a replica. The cluster's condition
+ * `Ready` gets the reason `ReplicaLost` if any timeline has that reason. Otherwise `Ready` gets the timelines' reason that comes first in
+ * the alphabet.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>

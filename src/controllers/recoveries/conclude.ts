@@ -91,9 +91,10 @@ export async function conclude(
 }
 
 /**
- * Finds out why the donor stopped sending its copy in the middle of a pull. A donor does that without an error message in three cases: its
- * WAL ends exactly on a segment boundary, so that the next segment does not exist yet; there are too many segments; or it cannot copy its
- * uploaded partial segment for the recipient.
+ * Finds out why the donor stopped sending its copy in the middle of a pull. A donor stops without an error message in three cases:
+ * - The donor's WAL ends exactly on a segment boundary, so that the next segment does not exist yet.
+ * - There are too many segments to send.
+ * - The donor cannot copy its partial segment in remote storage for the recipient.
  */
 async function explainBrokenStream(
   order: Verifier,
@@ -164,9 +165,9 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Make sure that later reads treat this replica as incomplete: require it to reach at least one byte past its current end, in its own
-    // last term. Requiring only the LSN that the copy should have reached would not be enough, because a replica whose WAL ends in an older
-    // term may already extend beyond that LSN.
+    // Make sure that later reads treat this replica as incomplete. For that, store a required position at least one byte past the replica's
+    // current end, in the replica's own last term. It is not enough to require the LSN that the copy should have reached, because a replica
+    // whose WAL ends in an older term may already be past that LSN.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

@@ -28,8 +28,8 @@ interface Compared extends Observer {
 }
 
 /**
- * The members of `ids` that have their WAL on disk. Asking the others for a digest would make them download offloaded
- * WAL.
+ * The safekeepers in `ids` that have the timeline's WAL on their disk. The other safekeepers have offloaded the WAL, and would have to
+ * download it if they were asked for a digest.
  */
 export async function residentMembers(
   { cluster, timeline, clock }: Observer,
@@ -58,7 +58,7 @@ export async function compareWitnesses(
 ): Promise<Comparison[]> {
   const segments = sharedSegments(witnesses);
   const comparisons: Comparison[] = [];
-  // Only the last segments are compared, because no safekeeper sends more in a snapshot.
+  // Compare only the last `snapshotSegmentCountMax` segments, because a donor never sends more segments than that in a pull.
   for (const segment of segments.slice(-limits.snapshotSegmentCountMax)) {
     comparisons.push(await compareSegment(timeline, witnesses, segment, signal));
   }
@@ -71,8 +71,8 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 }
 
 /**
- * Refuses a donor whose WAL may be damaged, because a pull takes everything from that one donor. Only `restore` can
- * take each WAL record from a witness that has it intact.
+ * Refuses a donor whose WAL may be damaged, because a pull copies all WAL from that single donor. Only `restore` can combine several
+ * witnesses, by taking each WAL record from a witness on which the record is intact.
  */
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
@@ -124,8 +124,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // If the donor's WAL was not compared, it is offloaded. A pull of such a timeline copies the WAL within remote storage, and the
-  // safekeeper does not report when that copy fails. So check that the recipient's segments exist.
+  // If the donor took part in no comparison, its replica is offloaded. A pull of an offloaded replica copies the WAL within remote storage,
+  // and the safekeeper does not report a failure of that copy. So check that the recipient's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

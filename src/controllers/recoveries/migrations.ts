@@ -20,7 +20,7 @@ const COLLISION_DELAY_MS = 1_000;
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
 const PRESENCE_INTERVAL_MS = 500;
-/** An upper limit for one migration. It sends two requests at most, each with a deadline of its own. */
+/** The time limit for one migration. A migration sends at most two requests, and each request also has its own deadline. */
 const REQUEST_MS_MAX = 15 * 60_000;
 
 export interface MigrationsOptions {
@@ -29,7 +29,7 @@ export interface MigrationsOptions {
   readonly enqueue: (timeline: ObjectKey) => void;
   readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'>;
   readonly log: Logger;
-  /** Ends all requests. The storage controller keeps what it has done, and the next request continues there. */
+  /** Aborting this signal cancels all requests. The storage controller keeps a migration's progress, and continues at the next request. */
   readonly closed: AbortSignal;
 }
 
@@ -49,8 +49,8 @@ export interface Outage {
 }
 
 /**
- * Asks the storage controller to change the safekeepers of timelines, a few at once. The timeline is read again before
- * each request, so that no request is repeated after somebody else has changed the members.
+ * Asks the storage controller to migrate timelines to other safekeepers, a few timelines at once. A timeline's replicas are read again
+ * before each request, so that the operator does not repeat a request after somebody else has changed the members.
  */
 export class Migrations {
   private readonly options: MigrationsOptions;
@@ -114,7 +114,10 @@ export class Migrations {
     return this.outage?.problem ?? this.objections.get(key) ?? this.failures.get(key)?.problem;
   }
 
-  /** Whether the storage controller has confirmed that the timeline has these members. If so, it has also told the computes. */
+  /**
+   * Whether the storage controller has confirmed that the timeline has these members. If so, the controller has also told the computes
+   * about these members.
+   */
   isConfirmed(key: ObjectKey, members: readonly SafekeeperId[]): boolean {
     return this.confirmed.get(key) === setKey([members]);
   }
@@ -147,7 +150,7 @@ export class Migrations {
 
   /**
    * Asks the storage controller for the migration, in the background. The request is cancelled if `areReachable` returns false. The storage
-   * controller then interrupts the migration, and continues it when it is asked again.
+   * controller then interrupts the migration, and continues when the operator repeats the request.
    */
   start(
     key: ObjectKey,
@@ -233,8 +236,8 @@ export class Migrations {
   }
 
   /**
-   * Holds all requests back for a moment while the storage controller is unreachable. That does not count as a failed
-   * attempt of any timeline.
+   * Delays all requests for a moment, because the storage controller is unreachable. The controller's outage does not count as a failed
+   * attempt for any timeline.
    */
   private pause(problem: string): void {
     if (this.isPausing) return;
@@ -255,7 +258,7 @@ export class Migrations {
     this.isPausing = false;
   }
 
-  /** Cancels the request when a safekeeper that has to give the timeline up goes away. */
+  /** Cancels the migration request as soon as one of the members that the timeline is leaving becomes unreachable. */
   private async watch(areReachable: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
     try {
       while (await areReachable(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
@@ -266,8 +269,9 @@ export class Migrations {
   }
 
   /**
-   * Sends the migration request. If the storage controller is already migrating to the same safekeepers, but lists them in another order,
-   * the request is repeated in that order. The controller would otherwise treat it as a different migration, and refuse it.
+   * Sends the migration request. The storage controller may already be migrating the timeline to the same safekeepers, listed in another
+   * order. The controller treats such a request as a different migration, and refuses it. In that case the request is repeated with the
+   * controller's order.
    */
   private async migrate(
     timeline: TenantTimelineId,

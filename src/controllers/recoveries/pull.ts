@@ -23,8 +23,8 @@ export interface PullListener {
 }
 
 /**
- * How long a pull may continue after its recovery is cancelled. If a safekeeper loses the request while it installs the
- * copy, it keeps the timeline as "being created" until it is restarted. Small timelines arrive within this time.
+ * How long a pull may continue after its recovery is cancelled. Small timelines arrive within this time. Breaking a pull off is risky: if
+ * the recipient is just installing the copy, the recipient keeps the timeline in the state "being created" until its next restart.
  */
 const PULL_END_MS = 3_000;
 const DISOWN_TRIES = 3;
@@ -83,8 +83,8 @@ export async function createUnwritten(
 }
 
 /**
- * Makes the new replica forget the partial segments that its donor had uploaded. Call it right after the pull. The recipient may upload a
- * partial segment of its own at any time, and would then delete the donor's uploads from remote storage.
+ * Makes the new replica forget the donor's partial segments in remote storage, whose list the pull has copied. Call it right after the
+ * pull. Otherwise the recipient would delete the donor's partial segments at its own first upload, which may come at any time.
  */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },
@@ -117,9 +117,9 @@ export interface PullWatcher {
 const INTERVAL_MS = 5_000;
 
 /**
- * Polls the recipient for signs that a pull makes progress, until the signal is aborted. An agent reports the bytes
- * that have arrived. For a safekeeper the only sign is the used space of its file system; if it does not report that,
- * only the pull's own deadline applies. Failed requests are ignored. Never throws.
+ * Polls the recipient for signs that a pull makes progress, until the signal is aborted. An agent reports how many bytes have arrived. With
+ * a real safekeeper, the only sign is a change in the used space of its file system. If the safekeeper does not report its used space, a
+ * stalled pull is ended only by the pull's deadline. Failed requests are ignored. Never throws.
  */
 async function watchPull(
   { clock, stallTimeoutMs, timeline }: Pick<Observer, 'clock' | 'timeline'> & { readonly stallTimeoutMs: number },

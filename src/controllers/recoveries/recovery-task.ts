@@ -41,14 +41,14 @@ export class RecoveryTask implements RecoveryProgress {
   }
 
   /**
-   * The safekeepers whose addresses must not change while this recovery runs: all members until the final read, then
-   * donor and recipient.
+   * The safekeepers whose addresses must not change while this recovery runs. At first these are all members. Once the last read before the
+   * pull has chosen the donor, they are only the donor and the recipient.
    */
   get reliesOn(): readonly SafekeeperId[] {
     return this.chosenDonor === undefined ? this.intent.members.all : [this.intent.recipient, this.chosenDonor];
   }
 
-  /** Runs the recovery, and frees its slot. It resolves at the end, whatever the result. */
+  /** Runs the recovery, and then frees its place under the concurrency limits. Never rejects: a failure is stored in `result`. */
   async run(signal: AbortSignal): Promise<void> {
     using slot = this.slot;
     const onAbort = () => this.controller.abort(signal.reason);

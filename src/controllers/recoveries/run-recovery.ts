@@ -74,9 +74,9 @@ type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison
 type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
 
 /**
- * Carries out one planned recovery: compares the witnesses, raises the fence, waits for the compute's election, reads everything again,
- * pulls and verifies. Only the last read and the pull wait in a queue, because the concurrency limits apply to pulls. It is safe to repeat:
- * after a crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
+ * Carries out one planned recovery: compares the witnesses, raises the fence, waits for the compute's election, reads all replicas again,
+ * pulls, and verifies the copy. Only the last read and the pull wait in a queue, because the concurrency limits apply to pulls. A recovery
+ * is safe to repeat: after a crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
  */
 export async function recover(
   order: RecoveryOrder,
@@ -147,8 +147,9 @@ async function hasDonorTermChanged(
 }
 
 /**
- * Wraps the check that the objects on the API server still allow the recovery, and caches a positive answer for a moment. A recovery can
- * then make that check while it waits for its turn, instead of during its turn, when it would delay other recoveries.
+ * Adds a short cache to `objection`, the function that asks the API server whether the SafekeeperCluster and the SafekeeperTimeline still
+ * allow the recovery. Only the answer "allowed" is cached. A recovery can so ask the API server while it is still queued for its pull.
+ * Asking at the front of the queue would delay the recoveries that come next.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
@@ -182,7 +183,7 @@ async function withTimeout<Value>(
 
 interface Ready {
   readonly turn: Turn;
-  /** The time at which the loss of the recipient's replica began, as it was known when the fence was raised. */
+  /** When the recipient's replica was lost, according to what the operator knew when it raised the fence. */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;
 }
@@ -197,7 +198,8 @@ async function confirmAndPull(
   const { intent, cluster, clock } = order;
   const recipient = cluster.safekeepers.get(intent.recipient);
   if (recipient === undefined) return discarded(`safekeeper ${intent.recipient} left the cluster`);
-  // Ask the API server before reading the replicas. It may be slow, and nothing slow may come between those reads and the pull.
+  // Ask the API server before reading the replicas. The API server may be slow, and nothing slow may come between reading the replicas and
+  // the pull.
   const why = await order.objection(signal);
   if (why !== undefined) return { ...discarded(why), isByApiServer: true };
   const { all, former } = intent.members;
@@ -235,8 +237,8 @@ interface FinalRead extends Pick<Recheck, 'reads' | 'process'> {
 }
 
 /**
- * The last read before a pull. Reads the replicas in `others`, then the recipient's replica, then the start time of the recipient's
- * process. For all other safekeepers, the result keeps the responses from `before`.
+ * The last read before a pull. It reads, in this order: the replicas in `others`, the recipient's replica, and the start time of the
+ * recipient's process. For safekeepers that are not read again, the result keeps the responses from `before`.
  */
 async function takeFinalRead(
   order: RecoveryOrder,

@@ -24,7 +24,7 @@ export interface Assessment {
   readonly redundancy: Redundancy;
   readonly isUnavailable: boolean;
   readonly commitsWait: boolean;
-  /** Whether the timeline forbids stopping a safekeeper, because it has no replica to spare, or is not known to have one. */
+  /** Whether the timeline forbids stopping a safekeeper. That is so unless the timeline is known to have a replica to spare. */
   readonly holdsMaintenance: boolean;
 }
 

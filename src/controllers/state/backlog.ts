@@ -10,9 +10,9 @@ const REFRESHES_PER_SECOND = 20;
 const READING_MAX = 8;
 
 /**
- * Holds the idle timelines that wait for their recovery after a mass loss, by `tenant/timeline`. They are not read
- * while they wait, because the scans already show whether their replicas are still missing. Each is read only when its
- * recovery can begin.
+ * Holds the timelines without a compute that wait for their recovery after very many replicas were lost at once, by `tenant/timeline`.
+ * These timelines are rarely read while they wait, because the scans already show whether their replicas are still missing. A timeline is
+ * read again when its recovery can begin.
  */
 export class Backlog {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Subtract the timelines that were read in order to begin their recovery. So while recoveries follow each other quickly, no further
-    // timelines are read just to keep their state current.
+    // Two kinds of reads share the budget `REFRESHES_PER_SECOND`: reads that begin a recovery, and reads that only keep a waiting
+    // timeline's state current. Subtract the first kind, so that the second kind stops while recoveries follow each other quickly.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

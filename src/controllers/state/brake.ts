@@ -5,8 +5,8 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because each computation may visit all lost replicas. With 1,000 of
- * them, it is computed again after about 10 changes of the `TimelineTable`, or after the next scan.
+ * Limits how often the storm brake is computed, because each computation may visit all lost replicas. A result stays valid for one change
+ * of the `TimelineTable` per this many lost replicas: about 10 changes with 1,000 lost replicas. Every scan also causes a new computation.
  */
 const LOSSES_PER_CHANGE = 100;
 

@@ -147,8 +147,7 @@ export class ClusterRuntime {
   }
 
   /**
-   * What the storage controller says about where timelines belong. Undefined without one in the spec, like {@link
-   * migrations}.
+   * What the storage controller says about which timelines belong on which safekeepers. Undefined if the spec names no storage controller.
    */
   get ownership(): Ownership | undefined {
     return this.controller?.ownership;
@@ -188,8 +187,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * The last scan, except that a safekeeper counts as unreachable if its pod was deleted or its container restarted
-   * since.
+   * The result of the last scan, with one correction: a safekeeper counts as unreachable if, since that scan, its pod was deleted or its
+   * container was restarted.
    */
   get presence(): Inventory {
     const views = [...this.inventory.views].map(([id, view]): [SafekeeperId, SafekeeperView] => {
@@ -217,9 +216,13 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether a replica that the safekeeper does not find is sealed. Returns `Managed` if it is sealed and the operator would restart the pod
-   * to restore it, `Unmanaged` if it is sealed and a person has to act, and undefined if it is not sealed. `restore` can name only a
-   * limited number of sealed timelines to the operator. If a pod has more, every missing replica counts as sealed.
+   * Whether a replica that its safekeeper does not find is sealed:
+   * - `Managed`: the replica is sealed, and the operator would restart the pod to restore the replica.
+   * - `Unmanaged`: the replica is sealed, and a person has to act.
+   * - undefined: the replica is not sealed.
+   *
+   * `restore` can report the ids of only a limited number of sealed timelines. If a pod has more seals than that, every missing replica in
+   * the pod counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
     const { sealed, lifted } = this.podOf(id) ?? {};

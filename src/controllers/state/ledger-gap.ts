@@ -3,13 +3,15 @@ import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 
 /**
- * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date: a release before
- * 0.3.0, or an operator that could not write it. The ledger then still has the timelines that were deleted meanwhile, and safekeepers
- * forget deletions, so those timelines would look lost. An old ledger is no sign of a gap, because the ledger of an idle cluster is never
- * written. Instead, a gap is recognized by the cluster's status, in which an operator that keeps the ledger sets `records.keepsLedger`.
+ * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date. That operator was a
+ * release before 0.3.0, or could not write the ledger. After a gap, the ledger still has the timelines that were deleted during the gap.
+ * Safekeepers forget deletions, so those timelines would look lost.
  *
- * After a gap the ledger's positions are still trusted. But a second source has to confirm that a timeline *exists*. Until then its entry
- * is *unconfirmed*: it stays in the ledger, but is not added to the `TimelineTable`.
+ * The ledger's age does not show a gap, because the ledger of an idle cluster is never written. The cluster's status shows a gap instead:
+ * an operator that keeps the ledger up to date sets `records.keepsLedger`.
+ *
+ * After a gap, the WAL positions in the ledger are still trusted. But a second source has to confirm that a timeline *exists*. Until then
+ * the timeline's entry is *unconfirmed*: the entry stays in the ledger, but is not added to the `TimelineTable`.
  */
 export class LedgerGap {
   /** The entries of an outdated ledger whose timelines may have been deleted since, by `tenant/timeline`. */
@@ -22,12 +24,12 @@ export class LedgerGap {
   private lastReadAtMs = 0;
 
   /**
-   * Returns a `LedgerGap` if the previous operator process did not keep the ledger up to date. Undefined if it did, or if the cluster's
-   * status has no count of timelines with which the ledger could be compared.
+   * Returns a `LedgerGap` if the previous operator process did not keep the ledger up to date. Undefined if the ledger was kept up to date.
+   * Also undefined if the cluster's status has no count of timelines, because the ledger then cannot be checked against that count.
    */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
     const { records, protection, timelines, safekeepers = [] } = status;
-    // Release 0.3.0 had no field `keepsLedger`. It showed that it kept the ledger by setting `areAllStored`, but only
+    // Release 0.3.0 had no field `keepsLedger`. That release set `areAllStored` to show that it kept the ledger up to date, but did so only
     // in a protected cluster.
     const wasKept = records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
     if (wasKept || timelines === undefined) return undefined;
@@ -41,16 +43,17 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger turns out to be newer than the cluster's status, so that it is not outdated after all. The ledger may then have
-   * timelines that the status has not counted yet.
+   * Whether the ledger is up to date after all, because one of its baselines is at least as recent as the cluster's status. The ledger may
+   * then have new timelines that the status has not counted yet.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
   /**
-   * Call it with every entry of an outdated ledger. Returns true if the entry is held back in `unconfirmed`, because its timeline may have
-   * been deleted. `isNamed` says that a status names the timeline too, in which case the entry is not held back.
+   * Call it with every entry of an outdated ledger. Returns true if the entry's timeline may have been deleted. The entry is then kept in
+   * `unconfirmed`, and must not be added to the `TimelineTable` yet. `isNamed` means that a status also names the timeline, which confirms
+   * that the timeline exists.
    */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;

@@ -34,8 +34,8 @@ export interface PageStore {
  */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * Up to this many entries stay in the ledger's ConfigMap for recent changes (the *journal*), and are not moved to its other ConfigMaps. So
- * few entries take under 10 KiB, which is not worth a further ConfigMap.
+ * If the ledger's ConfigMap for recent changes (the *journal*) has at most this many unchanged entries, they are not moved to the ledger's
+ * long-term ConfigMaps. That many entries take under 10 KiB, which is not worth a further ConfigMap.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
@@ -57,8 +57,8 @@ export class Ledger {
   /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * For each of the ledger's long-term ConfigMaps (*shards*): the number of needless writes that writing this ConfigMap would have saved.
-   * An entry is written needlessly each time the ConfigMap for recent changes is written while that entry is unchanged.
+   * The ConfigMap for recent changes is always written whole, so each write repeats its unchanged entries. This map counts those repeats,
+   * by the long-term ConfigMap (*shard*) in which each entry belongs. The counts decide when `compact` moves the entries to their shard.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -77,8 +77,8 @@ export class Ledger {
   }
 
   /**
-   * Whether other clusters keep their recent ledger changes in the same ConfigMap as this cluster. If so, Kubernetes stores this cluster's
-   * data again whenever one of those clusters writes, even while this cluster is idle.
+   * Whether other clusters keep their recent ledger changes in the same ConfigMap as this cluster. If so, every write by one of those
+   * clusters makes Kubernetes store the whole ConfigMap again, including this cluster's unchanged data.
    */
   get isJournalShared(): boolean {
     return this.store.isJournalShared;
@@ -91,8 +91,8 @@ export class Ledger {
   }
 
   /**
-   * Checks one of the ledger's ConfigMaps, a different one at each call. If somebody has changed or deleted it, the next `save` stores its
-   * entries again.
+   * Checks one of the ledger's ConfigMaps, a different ConfigMap at each call. If somebody has changed or deleted the ConfigMap, the next
+   * `save` stores the affected entries again.
    */
   async check(signal: AbortSignal): Promise<void> {
     const [page, digest] = [...this.digests][this.checkCount++ % this.digests.size] ?? [];
@@ -123,11 +123,12 @@ export class Ledger {
   }
 
   /**
-   * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to its long-term ConfigMaps (the *shards*). Call it after
-   * each `save`. Returns how many shards it has written. Nothing is lost if it fails.
+   * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps (the *shards*). Call it after
+   * each `save`. Returns the number of shards written. A failure loses no entry.
    *
-   * The journal is always written whole, so its unchanged entries are written again and again. A shard is written once these repeated
-   * writes of its entries add up to the size of the shard. That way, writing shards at most doubles the total that is written.
+   * The journal is always written whole, so each write repeats its unchanged entries. These repeats are counted for each shard. A shard is
+   * written once its repeats reach the number of entries in an average shard. So writing the shards at most doubles the amount of data that
+   * is written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
@@ -147,8 +148,9 @@ export class Ledger {
   }
 
   /**
-   * Moves entries out of the ConfigMap for recent changes (the *journal*) until at most `room` are left. Each entry belongs in one of the
-   * ledger's other ConfigMaps. The ConfigMap that can take the most entries is written first.
+   * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps, until the journal has at most
+   * `room` entries. Each entry belongs in one particular long-term ConfigMap. The ConfigMap in which most of the journal's entries belong
+   * is written first.
    */
   private async makeRoom(room: number, signal: AbortSignal): Promise<number> {
     if (this.journal.size <= room) return 0;
@@ -163,7 +165,7 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // Reset the count that makes this ConfigMap due before the write, so that a write that fails is not repeated at once.
+    // Reset this ConfigMap's count in `repeats` first. If the write fails, the ConfigMap is then not due for another write at once.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);
@@ -187,7 +189,7 @@ export class Ledger {
 
   /**
    * Reads the ledger's ConfigMaps one at a time, and compares them with the `TimelineTable`. If a timeline's stored entry is missing or
-   * wrong, the next `save` writes it.
+   * wrong, the next `save` writes the correct entry.
    */
   private async compare(onEntry: (key: string, entry: LedgerEntry) => void, signal: AbortSignal): Promise<void> {
     const digests = new Map<number, string>();

@@ -19,13 +19,13 @@ export interface Loss {
   /** Monotonic time in ms since when `process` has reported the loss. */
   readonly reportedSinceMs: number;
   /**
-   * Set if the safekeeper has refused a pull, because it already has a directory of the timeline that it could not load. The value is the
-   * monotonic time of the next attempt.
+   * Set if the safekeeper has refused a pull, because the timeline's directory already exists on its disk but cannot be loaded. The value
+   * is the monotonic time of the next attempt.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if a rescue could not create a new replica because the timeline's directory exists. The directory is probably a
-   * seal. Only `restore` reports seals, so the operator does not know of it if the pod started without `restore`.
+   * Set if a rescue could not create a new replica because the timeline's directory already exists. The directory is probably a seal that
+   * the operator has not been told about. Only `restore` reports seals, and the pod may have started without `restore`.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -34,13 +34,13 @@ export type Losses = ReadonlyMap<SafekeeperId, Loss>;
 export const NO_LOSSES: Losses = new Map();
 
 /**
- * The delay before the next pull, after one has failed because the timeline's directory already exists. The delay is
- * long, because such a pull downloads everything in vain, and only a person can change that disk.
+ * The delay before the next pull, after a pull has failed because the timeline's directory already exists on the recipient. The delay is
+ * long, because such a pull downloads everything in vain, and only a person can remove the directory.
  */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
 /**
- * The delay before the next pull, after a seal has blocked one. The delay is short, because a person may remove the
- * seal, and only another pull shows that.
+ * The delay before the next pull, after a pull has failed because of a seal. The delay is short, because a person may remove the seal, and
+ * the operator notices the removal only by pulling again.
  */
 const SEAL_RETRY_MS = 45_000;
 
@@ -79,8 +79,8 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
 }
 
 /**
- * Converts a lost replica to the form in which the status stores it. `lostSince` is left out if the safekeeper has a directory of the
- * timeline that it could not load.
+ * Converts a lost replica to the form in which the status stores it. `lostSince` is left out if the timeline's directory exists on the
+ * safekeeper's disk but cannot be loaded.
  */
 export function lossEntry(
   id: SafekeeperId,

@@ -53,7 +53,7 @@ const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: u
 /** All that the operator knows of one timeline, whether or not the timeline has a SafekeeperTimeline. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
-  /** Whether an earlier operator process has seen the timeline, even if nothing else about it was stored. */
+  /** Whether an earlier operator process knew this timeline. That can be true even if the process stored no details about the timeline. */
   readonly isInherited: boolean;
   private readonly observer: RecordObserver;
   private currentObject: ShowingObject | undefined;
@@ -96,8 +96,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Monotonic time in ms at which the operator noted that the timeline's WAL after `branches.cutLsn` was given up. Negative infinity if an
-   * earlier operator process noted that.
+   * Monotonic time in ms at which the operator noted that the timeline's WAL after `branches.cutLsn` was given up, for example in a rescue.
+   * Negative infinity if the note was made by an earlier operator process.
    */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
@@ -143,7 +143,10 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.isInherited || holders.length + membersWhenWhole.length + deletedOn.length > 0;
   }
 
-  /** Whether the safekeeper is or may be a member of the timeline, has had it, or was replaced in it. */
+  /**
+   * Whether the safekeeper has to do with the timeline: it is a member, once had a replica, or is a replaced member. True for every
+   * safekeeper while the members are unknown.
+   */
   involves(id: SafekeeperId): boolean {
     const { members, holders, replaced } = this.currentMemberFacts;
     return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
@@ -224,14 +227,15 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a majority still has the
-   * timeline, the operator forgets that a safekeeper has reported it as deleted. The list of members is kept.
+   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a safekeeper has reported the
+   * timeline as deleted although a majority of the members still has a replica, that report is forgotten. The list of members is kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // If the quorum is lost, also forget which replicas were hollow. With an intact quorum they stay marked, so that they are repaired.
+    // If the quorum is lost, also forget which replicas were hollow. If the quorum is intact, hollow replicas stay marked as hollow, so
+    // that the operator repairs them.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

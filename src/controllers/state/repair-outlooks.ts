@@ -33,8 +33,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Returns a value if the repair of this safekeeper is deadlocked: its pod may not be restarted because some other timeline depends on the
-   * safekeeper, and that other timeline cannot be healed first.
+   * Undefined unless the repair of this safekeeper is deadlocked. In a deadlock, the safekeeper's pod may not be restarted because another
+   * timeline depends on the safekeeper, and that other timeline cannot be healed first.
    */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;

@@ -36,8 +36,8 @@ export function countReplacements(
   const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
-    // A timeline counts as moved only when the old safekeeper no longer lists it. If a replica stayed there, the
-    // storage controller would delete it later, which also deletes WAL in remote storage.
+    // A timeline counts as moved only when the old safekeeper no longer lists the timeline. If a replica stayed on the old safekeeper, the
+    // storage controller would delete the replica later, and that deletion would also remove WAL from remote storage.
     const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
       memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
     const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));

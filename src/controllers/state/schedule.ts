@@ -14,16 +14,16 @@ export interface ScheduleOptions {
   readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
   readonly verifyIntervalMs: () => number;
   /**
-   * The periodic checks of WAL files pause while this is true, because each recovery checks the disks that it needs by
-   * itself.
+   * Whether recoveries are running or queued. The periodic checks of WAL files pause meanwhile, because each recovery makes its own checks
+   * of the disks that it uses.
    */
   readonly areRecoveriesBusy: () => boolean;
   readonly isMassLoss: () => boolean;
   /** How many recoveries could begin now. */
   readonly freeSlots: () => number;
   /**
-   * Finds the timelines that may have a problem, so that they are read ahead of their periodic check. It uses one summary from each
-   * safekeeper, which is much cheaper than reading every timeline. Never rejects.
+   * Finds the timelines that may have a problem, so that they are read before their periodic check is due. For that, each safekeeper is
+   * asked for one summary of all its replicas, which is much cheaper than reading every timeline. Never rejects.
    */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
   /** Requests a reconcile of the timeline, given as `tenant/timeline`. */
@@ -54,24 +54,26 @@ const CHECKS_MAX = 64;
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * A *round* reads every timeline once, and takes this many ms for each timeline. With 10,000 timelines that makes an hour, which is the
- * default of `verifyInterval`.
+ * The time for reading every timeline once (a *round*) is the number of timelines times this many ms. With 10,000 timelines a round takes
+ * an hour, which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /**
- * How often the safekeepers' summaries of their replicas are read ({@link screen}) in the time that it takes to read every timeline once.
- * If that time is an hour, they are read every five minutes.
+ * A *round* reads every timeline once. This is how many times in each round a safekeeper is also asked for its summary of all its replicas
+ * ({@link screen}). If a round takes an hour, the summaries are read every five minutes.
  */
 const SCREENS_PER_ROUND = 12;
-/** A timeline's WAL files are checked this many times less often than its status is read, because that is more work for a safekeeper. */
+/**
+ * A timeline's WAL files are checked once for every this many reads of its status, because checking files is more work for a safekeeper.
+ */
 export const FILE_INTERVALS = 6;
 /** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The passes that check all timelines' WAL files are numbered, and a pass's number selects the segments that it reads. The first number is
- * random, and below this limit. So that every segment can be selected, the limit must exceed the number of passes that it takes to read all
- * segments of the longest timeline.
+ * The periodic check of WAL files reads only some segments of a long timeline in each pass, and the number of the pass selects those
+ * segments. The first pass gets a random number below this limit. The limit must exceed the number of passes needed to read all segments of
+ * the longest timeline, or a first pass could never select some of the segments.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -116,8 +118,8 @@ export class CheckSchedule {
   }
 
   /**
-   * Whether the cluster's status update should wait, because a few timelines are still being read after the last scan.
-   * Otherwise every new or deleted branch would make the cluster unready for a moment.
+   * Whether the update of the cluster's status should wait, because a few timelines are still being read after the last scan. Without the
+   * wait, every new or deleted branch would make the cluster's condition `Ready` change for a moment.
    */
   get isSettling(): boolean {
     return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;

@@ -111,7 +111,7 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
 }
 
 /**
- * When the WAL positions in a timeline's status are this old, the status is written again to update them. In a large cluster that happens
- * later. The ledger always has more recent positions.
+ * When the WAL positions in a timeline's status are this old, the status is written again with current positions. A large cluster allows a
+ * greater age. The positions in the ledger are always more recent than those in a status.
  */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;

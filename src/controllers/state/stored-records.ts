@@ -28,16 +28,16 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * A healthy timeline need not be stored in the cluster's status if a restarted operator can work out its members by itself. Up to this many
- * such timelines are stored anyway.
+ * The most healthy timelines that the cluster's status stores without need. There is no need to store a healthy timeline if a restarted
+ * operator can work out the timeline's members by itself.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
- * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. Unlike the ledger, that
- * status is written without delay, but it has room for only some of the facts. To save space, most timelines are stored only under a hash
- * of their name, which this file calls a *fingerprint* (it is not a digest of WAL). When the `TimelineTable` learns a timeline's name, it
- * *claims* the entry with that hash.
+ * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. The ledger has these facts
+ * too, but is written with a delay. The cluster's status is written at once, but has room for only some of the facts. To save space, most
+ * timelines are stored only under a hash of `tenant/timeline`. This file calls that hash a *fingerprint*, although it is not a digest of
+ * WAL. When the `TimelineTable` gets a new timeline, the table *claims* the entry with that timeline's hash.
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
@@ -202,7 +202,7 @@ function isDerivable(
   return replaced.length === 0 && (members.length + membersWhenWhole.length === 0 || isWholeCluster);
 }
 
-/** A 48-bit hash of the timeline's name. The chance that it equals one of 20,000 others is one in 14 billion. */
+/** A 48-bit hash of `tenant/timeline`. Among 20,000 timelines, the chance that a given timeline shares its hash is one in 14 billion. */
 function fingerprint(key: string): string {
   return hash('sha256', key, 'base64url').slice(0, FINGERPRINT_LENGTH);
 }

@@ -35,9 +35,9 @@ export interface Invalidated {
 }
 
 /**
- * All timelines of one cluster, each as a `TimelineRecord` with all that is known of it. This table is the source of
- * truth. The ledger and the statuses are only stored copies, and are read once, when the operator starts. The table
- * lives as long as the SafekeeperCluster, even while that is unusable.
+ * All timelines of one cluster, each as a `TimelineRecord` with everything that the operator knows about the timeline. This table is the
+ * source of truth. The ledger and the statuses are only stored copies, and are read once, when the operator starts. The table is kept as
+ * long as the SafekeeperCluster exists, even while the cluster's spec or credentials are unusable.
  */
 export class TimelineTable {
   /** UID of the SafekeeperCluster: a later object may have the same name. */
@@ -54,8 +54,7 @@ export class TimelineTable {
   private unsaved = new Set<string>();
   private problem: string | undefined;
   /**
-   * Set if the previous operator process did not keep the ledger up to date. Cleared once every safekeeper has sent its
-   * list.
+   * Set if the previous operator process did not keep the ledger up to date. Cleared once every safekeeper has sent its list of timelines.
    */
   private gap: LedgerGap | undefined;
   private forgotten: readonly string[] = [];
@@ -131,8 +130,8 @@ export class TimelineTable {
   }
 
   /**
-   * At least how many timelines are missing from the table because no safekeeper has sent its list to this operator process yet. Zero after
-   * the first list.
+   * A lower bound on the number of timelines that exist but are not in the table yet, because no safekeeper has sent its list of timelines
+   * to this operator process. Zero as soon as one safekeeper has sent its list.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -210,9 +209,9 @@ export class TimelineTable {
   }
 
   /**
-   * Adds the timelines that only an outdated ledger knows (see ledger-gap.ts) to the table, so that their loss is reported. None is added
-   * if `isSurplus` returns true. That means that there are more of them than the previous operator's count of timelines allows, so some
-   * must have been deleted.
+   * Adds to the table the timelines that appear only in an outdated ledger (see ledger-gap.ts), so that the operator reports them as lost.
+   * Nothing is added if `isSurplus` returns true. In that case the ledger has more timelines than the previous operator process counted, so
+   * some of the ledger's timelines must have been deleted.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -299,8 +298,8 @@ export class TimelineTable {
   }
 
   /**
-   * Applies a scan to the table. `expected` has the safekeepers that should respond, and is empty while some are
-   * unknown.
+   * Updates the table from a scan. `expected` has the safekeepers that should respond. It is empty while the operator has not yet
+   * identified all safekeepers of the cluster.
    */
   // oxlint-disable-next-line complexity
   follow(
@@ -310,14 +309,16 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // An outdated ledger may list deleted timelines. But if it lists no more than the previous operator process counted, all of them exist.
-    // Compare the numbers before this scan adds its timelines to the table, because newly created timelines would distort the comparison.
+    // An outdated ledger may still list deleted timelines. But if the ledger lists no more timelines than the previous operator process
+    // counted, none was deleted. Compare the two numbers before this scan adds timelines to the table, because newly created timelines
+    // would distort the comparison.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     const isSame = ({ id, state, timelines }: SafekeeperView) =>
       before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-    // If no safekeeper's list has changed since the previous scan, skip the timelines that this previous scan has already checked.
+    // If no safekeeper's list of timelines has changed, skip the timelines that were last read before the previous scan. That scan has
+    // already compared them with the same lists.
     const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
     const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
     // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
@@ -384,7 +385,7 @@ export class TimelineTable {
     };
   }
 
-  /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
+  /** The lost replicas that the storm brake counts. A replica counts if it once existed, and if its timeline can still be restored. */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.withLosses) {
       const { losses, memberFacts, name } = record;
@@ -403,8 +404,8 @@ export class TimelineTable {
   }
 
   /**
-   * Whether the safekeeper is *verified*: since its process started, it has shown that all its replicas are intact, and
-   * that each compute streams to it.
+   * Whether the safekeeper is *verified*. That requires two things, both observed since the safekeeper's process started: all its replicas
+   * are intact, and the computes of its timelines stream WAL to it.
    */
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
@@ -416,8 +417,8 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // A replica that is about to be replaced does not count as intact here, even if nothing is wrong with it. A rescue replaces such a
-      // replica if remote storage has more WAL.
+      // A replica that is about to be replaced does not count as intact here, even if the replica has no fault. For example, a rescue
+      // replaces a faultless replica if remote storage has more WAL than the replica.
       if (verdict.repair === id) return false;
     }
     return true;
@@ -456,7 +457,8 @@ function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): F
   const base = other.replaced.length > stored.replaced.length ? other : stored;
   return {
     memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
-    // If the cluster's status names hollow replicas, use the WAL positions from that status. They show which WAL those replicas lack.
+    // If the cluster's status names hollow replicas, take the WAL positions from the cluster's status alone. Those positions show which WAL
+    // the hollow replicas lack.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

@@ -31,7 +31,7 @@ export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'move
 interface KnownPlacement {
   /**
    * The generation and the members that the replicas reported when the storage controller was asked. The controller's response is reused as
-   * long as the replicas report the same.
+   * long as the replicas report this generation and these members.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -40,9 +40,9 @@ interface KnownPlacement {
 }
 
 /**
- * The work in progress on one timeline, such as a running recovery or a backoff. If this state is lost, healing takes longer, but stays
- * safe: everything that safety depends on is in the `TimelineRecord`. Other code gets a read-only view, and changes it only through its
- * methods.
+ * The work in progress on one timeline, such as a running recovery or a backoff. If a `Tracking` is lost, healing takes longer but stays
+ * safe, because everything that safety depends on is in the `TimelineRecord`. The fields are read-only for other code, which has to call a
+ * method to change them.
  */
 export class Tracking {
   memory = EMPTY_MEMORY;
@@ -90,8 +90,8 @@ export class Tracking {
   }
 
   /**
-   * Remembers the replicas' latest responses, and since when each safekeeper has given the same response. `knownSinceMs` can supply a more
-   * exact time for that, for example from the scans.
+   * Remembers each safekeeper's latest response about its replica, and since when that response has been unchanged. `knownSinceMs` can
+   * supply a more exact start time, for example from the scans.
    */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
@@ -281,8 +281,8 @@ export function fenceEntry({ term, decidedAtMs, lost }: Fence): FenceEntry {
 }
 
 /**
- * The fence that the status stores, if any. Without one the next recovery raises a new fence, which pauses commits but
- * loses none.
+ * The fence that is stored in the timeline's status, if any. If no fence is stored, the next recovery raises a new fence, which pauses
+ * commits briefly but loses no commit.
  */
 function rememberedFence({ fence }: SafekeeperTimelineStatus): Fence | undefined {
   const term = parseTerm(fence?.term ?? '');

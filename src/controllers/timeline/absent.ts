@@ -10,8 +10,8 @@ import type { ReconcileContext } from './steps.ts';
 // Collects the input for the rules in domain/members/absence.ts.
 
 /**
- * A timeline can look lost although nothing was lost: it may be new or deleted, or its SafekeeperTimeline may have a mistyped id. In such a
- * case this returns the outcome to report instead of the blocked plan. Otherwise it returns undefined.
+ * A timeline can look lost although nothing was lost. The timeline may be new or deleted, or its SafekeeperTimeline may have a mistyped id.
+ * In these cases the function returns an outcome to report in place of the loss that `plan` describes. Otherwise it returns undefined.
  */
 export function outcomeIfAbsent(
   context: ReconcileContext,

@@ -91,8 +91,9 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * How long a pod's restart must have been blocked before the status advises a repair by hand inside the running pod. In that time
- * another safekeeper's pod may be restarted. Once that safekeeper reports its replicas, the blocked restart may be allowed after all.
+ * How long the restart of a pod must have been blocked before the status advises a person to repair the replica inside the running pod. The
+ * block may end by itself within this time: the operator may restart another safekeeper's pod first, and once that safekeeper reports its
+ * replicas, the blocked restart may be allowed.
  */
 const PATIENCE_MS = 3 * 60_000;
 
@@ -102,8 +103,8 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
 }
 
 /**
- * The timeline's members that `spec.replace` names, if the other members are no majority. Undefined otherwise, and for a timeline without
- * membership generations.
+ * The timeline's members that `spec.replace` names, if they are at least half of all members, so that the remaining members are no
+ * majority. Always undefined for a timeline without membership generations.
  */
 export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;
@@ -112,8 +113,8 @@ export function replacedMajority({ cluster, record }: ReconcileContext): Safekee
 }
 
 /**
- * The command that changes a recovery setting. It patches the SafekeeperTimeline if that overrides the setting, and otherwise the
- * SafekeeperCluster.
+ * The command with which a person changes a recovery setting. The command patches the SafekeeperTimeline if that object overrides the
+ * setting, and otherwise the SafekeeperCluster.
  */
 export function setRecovery(context: ReconcileContext, field: 'mode' | 'fencing', value: string): Action {
   return table.setRecovery(ownerOf(context, field, value), field, value);

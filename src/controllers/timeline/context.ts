@@ -53,7 +53,7 @@ export function contextOf(
     rescue,
     spec,
     specProblem,
-    // Disable recoveries while the spec is invalid, because it is not known what it allows.
+    // Disable recoveries while the timeline's spec is invalid, because the operator cannot tell what the spec was meant to allow.
     settings: specProblem === undefined ? settings : { ...settings, mode: 'Disabled' },
     paused: describePause(pause, 'timeline') ?? cluster.paused,
     resumesAfterMs: endsAfterMs(pause, clock.wallTimeMs()),
@@ -61,8 +61,8 @@ export function contextOf(
 }
 
 /**
- * Adopts the baseline from the status if another operator process has finished a rescue. In that case the baseline in
- * this process's memory is outdated: it describes the history that the rescue gave up.
+ * Takes the baseline from the timeline's status if another operator process has finished a rescue. The baseline in this process's memory is
+ * then outdated, because it describes the history that the rescue gave up.
  */
 function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
   if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;
@@ -92,8 +92,9 @@ function recordOf(
 }
 
 /**
- * The object's status; empty if it is unreadable, so that it is written again. If a person has created a second object
- * for the timeline, the new object inherits the past recoveries and the fence from the operator's.
+ * The status of the SafekeeperTimeline that is in use. An unreadable status counts as empty, so that the status is written again. A person
+ * may have created this object in addition to an object that the operator created. In that case the person's object inherits the past
+ * recoveries and the fence from the operator's object.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

@@ -15,9 +15,9 @@ type Handled = Pick<
 >;
 
 /**
- * A person's decisions that have not been handled yet. Decisions are annotations, and the operator does not remove them, because a GitOps
- * tool would put them back. Instead it remembers each value that it has carried out or refused, and ignores that value from then on.
- * Otherwise an old annotation would approve the recovery of a later loss that looks the same.
+ * A person's decisions that have not been handled yet. Decisions are annotations. The operator does not remove these annotations, because a
+ * GitOps tool would put them back. Instead the operator remembers each value that it has carried out or refused, and ignores that value
+ * from then on. Otherwise an old annotation would also approve the recovery of a later, similar loss.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
@@ -38,9 +38,9 @@ export function decisionInForce(context: ReconcileContext): string | undefined {
 }
 
 /**
- * If the object has no status yet, marks its annotations `approve`, `force-donor` and `rescue` as handled, so that they are ignored. Git
- * and backup tools restore these annotations, but not the status that says they were handled. The operator has not asked for a decision on
- * such an object yet, so the annotations must be from an earlier incident.
+ * If the SafekeeperTimeline has no status yet, marks its annotations `approve`, `force-donor` and `rescue` as handled, so that the operator
+ * ignores them. Without a status the operator cannot have asked for a decision yet, so the annotations must be from an earlier incident.
+ * Git and backup tools restore such annotations, but not the status that marked them as handled.
  */
 export function withOldDecisions(
   object: SafekeeperTimeline,
@@ -67,8 +67,8 @@ export function handledDecisions(
   // annotation counts as refused, and so as handled.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. That is the only sign of success if the
-  // replica was sealed: `restore` then makes the forced copy, and the status shows no recovery.
+  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. For a sealed replica, the intact
+  // majority is the only sign that the forced copy was made: `restore` makes that copy, so the status shows no recovery.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);

@@ -10,8 +10,8 @@ import type { ReconcileContext } from './steps.ts';
 // needs it.
 
 /**
- * How often offloaded WAL is checked. That is rare, because each check makes the safekeepers download a segment and
- * keep it for a while.
+ * How often offloaded WAL is checked. The interval is long, because each check makes the safekeepers download a segment, and keep the
+ * segment on disk for a while.
  */
 export const OFFLOADED_INTERVAL_MS = 7 * 24 * 60 * 60_000;
 
@@ -48,8 +48,8 @@ export async function checkDisks(
     disks.note(id, observation, isFinal ? files : await recheckDamage(context, observation, id, damage, signal));
   };
   await Promise.all([...observation.values()].map(check));
-  // Compare the WAL only if all disks have responded. Each further request would block a thread of a safekeeper whose
-  // disk hangs.
+  // Compare the members' WAL only if every safekeeper has answered the check of its files. A safekeeper that has not answered may have a
+  // hanging disk, and each further request would block one more of its threads.
   const haveAllResponded = respondedCount === answersOf(observation).length;
   if (fileRound !== undefined && haveAllResponded) await scrub(context, observation, fileRound, signal);
   clearDamageMarks(context, observation);
@@ -57,9 +57,10 @@ export async function checkDisks(
 }
 
 /**
- * Stops treating a replica with wrong bytes as damaged, in two cases. The first is that another member's replica is lost, hollow or lacks
- * files. The replica with wrong bytes is then needed as a witness, and the recovery compares the witnesses' bytes anyway. The second is
- * that the suspect segment was uploaded to remote storage, and a person has set the annotation `reconcile-at`.
+ * Stops treating a replica with wrong bytes as damaged, in two cases:
+ * - Another member's replica is lost, hollow or lacks files. The replica with wrong bytes is then needed as a witness. Using it is safe,
+ *   because the recovery compares the witnesses' bytes anyway.
+ * - The segment with the wrong bytes was uploaded to remote storage, and a person has set the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;

@@ -16,8 +16,8 @@ import type { ReconcileContext } from './steps.ts';
 const READS_AGE_MAX_MS = 2_000;
 
 /**
- * The replicas' statuses as a successful recovery last read them, if it read all safekeepers in `ids`. The next reconcile reuses them, so
- * that a healed timeline is not read twice.
+ * The replicas' statuses from the last read of a successful recovery. Undefined unless that read covered all safekeepers in `ids`. The next
+ * reconcile reuses these statuses, so that a healed timeline is not read twice.
  */
 export function lastReads(
   ended: RecoveryTask | undefined,
@@ -30,7 +30,8 @@ export function lastReads(
   // Do not reuse the reads if WAL has grown: the peers were read before the copy and the recipient after it, so the
   // peers would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
-  // Do not reuse reads that are older than those of the last reconcile, or the replicas would seem to have lost WAL.
+  // Do not reuse the recovery's reads if the last reconcile has read the replicas later. The older positions would make the replicas seem
+  // to have lost WAL.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
 }

@@ -46,8 +46,8 @@ export interface ExecutorOptions {
 }
 
 /**
- * The third step of a reconcile: it carries out the plan. All changes to a timeline go through this class, and only it checks whether a
- * pause, the mode, the storm brake or a lost leadership forbids them.
+ * Carries out the plan, which is the third step of a reconcile. All changes to a timeline go through this class. No other class checks
+ * whether a change is forbidden by a pause, by `recovery.mode`, by the storm brake or by a lost leadership.
  */
 export class Executor {
   private readonly options: ExecutorOptions;
@@ -83,8 +83,8 @@ export class Executor {
   }
 
   /**
-   * Advances a rescue if one is under way, and otherwise follows the plan of `planRecovery`. A rescue that copies a
-   * survivor uses that plan for the copies.
+   * Advances a rescue if one is under way, and otherwise follows the plan from `planRecovery`. When a rescue copies a survivor to the other
+   * members, those copies also follow the plan from `planRecovery`.
    */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
     const rescued = await this.rescuer.advance(observed, decision, signal);
@@ -122,9 +122,9 @@ export class Executor {
   }
 
   /**
-   * Holds a pull or a migration back until the status shows it. Call `start` after the status was written; that write
-   * fails if the object has changed meanwhile. If the result is disposed without `start`, the pull or migration never
-   * begins.
+   * Delays a pull or a migration until the timeline's status shows that it has begun. Write the status first, and then call `start`. The
+   * write fails if the SafekeeperTimeline has changed meanwhile. If the result is disposed without a call of `start`, the pull or migration
+   * never begins.
    */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
@@ -146,7 +146,8 @@ export class Executor {
   }
 
   /**
-   * Carries out the planned actions in order. It skips the remaining actions once it reaches a recovery, or a migration that may start now.
+   * Carries out the planned actions in order. A recovery ends the sequence, and so does a migration that may start now: the actions after
+   * it are skipped.
    */
   private async run(
     observed: Observed,
@@ -266,9 +267,12 @@ export class Executor {
 }
 
 /**
- * Whether a recovery may start before the status shows it. That is allowed when very many timelines have lost a replica, because writing
- * their statuses then costs more than most copies. The status is still written first if a restarted operator would need it: to know of a
- * fence that has interrupted a compute, of a backoff, or that a person's decision was used.
+ * Whether a recovery may start before the timeline's status shows the recovery. That is allowed when very many timelines have lost a
+ * replica, because writing all their statuses would take longer than most copies. Even then, the status is written first if a restarted
+ * operator would have to know one of these facts:
+ * - A fence has interrupted a compute.
+ * - An attempt has failed, so that a backoff applies.
+ * - A person's decision was used.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,
@@ -308,8 +312,8 @@ function engineOf(context: ReconcileContext): RecoveryEngine {
     readOwnership: async (id, signal) => {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
-      // Remember that the storage controller has reported the timeline as deleted. It cannot answer that question any more once the tenant
-      // is detached.
+      // Remember that the storage controller has reported the timeline as deleted. Once the tenant is detached, the controller can no
+      // longer say whether the timeline was deleted.
       if (answer === 'Deleted') record.learnDeletion([id], 'Controller');
       return answer;
     },

@@ -82,8 +82,8 @@ async function readFingerprints(
   );
   if (client === undefined || readable.length === 0) return [];
   const timeoutMs = limits.fingerprintTimeoutMs;
-  // Skip an offloaded timeline, because a digest would make the safekeeper download it. A timeline with a compute is
-  // never offloaded.
+  // Skip an offloaded replica, because the safekeeper would have to download the WAL to compute a digest. A replica with a connected
+  // compute is never offloaded.
   if (status.computes === 0 && (await client.walPlacement(timeline, signal, timeoutMs))?.isOffloaded !== false)
     return [];
   const read = async ({ fromLsn, lsn }: WalWindow): Promise<Fingerprint[]> => {

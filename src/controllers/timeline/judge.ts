@@ -40,8 +40,8 @@ const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
 
 /**
- * Stores what a reconcile has found in the `TimelineTable`. That happens before any status is written, so that no
- * decision waits for the API server.
+ * Stores the findings of a reconcile in the `TimelineTable`. The table is updated before any status is written, so that no decision waits
+ * for the API server.
  */
 export function judge(observed: Observed, acted: Acted): Judged {
   const { record, tracking, paused, clock } = observed;
@@ -98,8 +98,8 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
-  // If a replica has WAL after the last known commit, do not call the timeline idle. That WAL may be committed too, because a safekeeper
-  // forgets its latest commit position in a crash.
+  // Do not call the timeline idle if a replica has WAL after the last known commit. That further WAL may be committed too, because a
+  // safekeeper that crashes forgets its latest commit position.
   if (witnesses.some(({ status }) => soundEnd(baseline, status) > (baseline?.endLsn ?? status.flushLsn)))
     return record.noteRest(undefined);
   if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
@@ -130,8 +130,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * For a timeline that existed before this operator process started: the members that may have had a replica before that start. These are
- * all current members, except those that report the timeline as deleted.
+ * The members that may have had a replica before this operator process started. Used for a timeline that already existed then. The result
+ * has all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -168,8 +168,8 @@ function verdictOf(
   // Do not count the timeline as deleted while a compute is still connected to a majority of its members. If a safekeeper reports a
   // deletion in that situation, only that safekeeper's replica was deleted, by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // Do not count the timeline as deleted either if no deletion is on record for any safekeeper, and the storage controller still lists the
-  // timeline for some safekeeper.
+  // Nor does the timeline count as deleted while the storage controller still assigns it to a safekeeper, unless the operator has already
+  // stored a deletion of the timeline.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -228,8 +228,8 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Report `MembersUnknown` only when every safekeeper has responded. A safekeeper whose pod waits in `restore` counts as having
-    // responded, because `restore` may be waiting for a person to name this timeline's members.
+    // Report `MembersUnknown` only when every safekeeper has responded. A safekeeper whose pod is still running `restore` counts as having
+    // responded. Its `restore` may be waiting for a person to name this timeline's members, and without the report nobody would do that.
     const isAllSeen =
       cluster.memberIds !== undefined &&
       cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));
@@ -244,8 +244,8 @@ function isWorthReporting(
 }
 
 /**
- * Whether the timeline should be read again soon, because its state is still changing. Waiting for an unreachable
- * safekeeper does not count: the scans notice its return.
+ * Whether the timeline should be read again soon, because its state is still changing. False if the timeline only waits for an unreachable
+ * safekeeper, because the scans notice when that safekeeper returns.
  */
 function isUnderWay({ cluster, tracking }: Observed, replicas: readonly Replica[], outcome: Outcome): boolean {
   if (outcome.kind === 'Settled') return outcome.untilMs !== undefined || tracking.rereadsOffloadedAtMs !== undefined;

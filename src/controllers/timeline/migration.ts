@@ -17,8 +17,8 @@ import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
  * How long a safekeeper must have been reachable again before a timeline is migrated to it. When a replaced safekeeper returns, the storage
- * controller deletes the replicas that were left on it, which takes up to 14 s. If a timeline were migrated back to the safekeeper in that
- * time, its new replica would be deleted too, and with it the timeline's WAL in remote storage.
+ * controller takes up to 14 s to delete the replicas that were left there. If a timeline were migrated back to the safekeeper in that time,
+ * the controller would delete the new replica too. That deletion would also remove the timeline's WAL from remote storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -30,8 +30,8 @@ export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: Cluste
 }
 
 /**
- * Whether the storage controller may be asked for this migration now. If other migrations come first, the timeline waits in their queue. If
- * something else prevents the migration, the timeline leaves the queue, so that it holds up no other timeline.
+ * Whether the storage controller may be asked for this migration now. If other migrations come first, the timeline waits in the queue of
+ * migrations. If something else prevents the migration, the timeline leaves that queue, so that other timelines need not wait for it.
  */
 export async function takeMigrationTurn(
   observed: Observed,
@@ -54,9 +54,7 @@ export async function takeMigrationTurn(
   return objection === undefined;
 }
 
-/**
- * Starts the migration. It is cancelled if a safekeeper that the migration removes from the timeline stops responding.
- */
+/** Starts the migration. The request is cancelled if one of the members that the timeline is leaving stops responding. */
 export function startMigration(
   { key, cluster, timeline }: ReconcileContext,
   { migration, migrations }: WantedMigration,
@@ -68,9 +66,9 @@ export function startMigration(
 }
 
 /**
- * Deletes replicas that a migration has left on former members. If the storage controller was interrupted during the migration, it would
- * delete them later itself, in a way that also removes the timeline's WAL from remote storage. That does not happen if the replica is
- * already gone. Throws only if the signal is aborted.
+ * Deletes the replicas that a migration has left on former members. Such replicas remain if the storage controller was interrupted during
+ * the migration. The controller would delete them later, but its deletion also removes the timeline's WAL from remote storage. Deleting the
+ * replicas first keeps that WAL. Throws only if the signal is aborted.
  */
 export async function exclude(
   { cluster, timeline }: ReconcileContext,
@@ -94,8 +92,8 @@ export async function exclude(
 }
 
 /**
- * Whether the safekeeper responds. It waits for the response, because a busy safekeeper may take seconds. One that is down usually refuses
- * the connection at once.
+ * Whether the safekeeper responds. The timeout is not shortened, because a busy safekeeper may take seconds to respond. A safekeeper that
+ * is down usually refuses the connection at once.
  */
 async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
@@ -142,8 +140,8 @@ async function migrationBlocker(
 }
 
 /**
- * The outcome to report while a migration is queued, or waits for its next attempt. If the timeline has another
- * problem, that one is reported instead.
+ * The outcome to report while a migration is queued, or waits for its next attempt. `otherwise` is the timeline's outcome without the
+ * migration. The wait for the migration replaces `otherwise` only if `otherwise` is a problem with the timeline's members.
  */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;

@@ -78,7 +78,10 @@ export class InventoryObjects {
     return this.creating.has(key);
   }
 
-  /** Returns the timeline's object, which it creates if one is wanted. Throws only if the signal is aborted. */
+  /**
+   * Returns the timeline's SafekeeperTimeline. If the timeline should have such an object but has none, the object is created first. Throws
+   * only if the signal is aborted.
+   */
   async ensure(context: ReconcileContext, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
     const { key, cluster, record, object } = context;
     const { client, cache, log } = this.options;
@@ -137,9 +140,9 @@ export class InventoryObjects {
 }
 
 /**
- * Whether the operator created the object for this cluster. Both label and owner are checked, because anybody can copy
- * a label. Backup tools restore objects without owners, so an object without one counts if it has the name that the
- * operator would give it.
+ * Whether the operator created the SafekeeperTimeline for this cluster. Both the label and the owner reference are checked, because anybody
+ * can copy a label. Backup tools restore objects without owner references. So an object without an owner reference also counts, if it has
+ * the name that the operator would have chosen.
  */
 export function isOurs(
   { metadata, spec }: SafekeeperTimeline,
@@ -153,7 +156,10 @@ export function isOurs(
     : owners.some((owner) => owner.uid === uid);
 }
 
-/** Whether the object of a healed timeline may be removed. It stays while it has a person's settings. */
+/**
+ * Whether the SafekeeperTimeline of a healed timeline may be removed now. An object is never removed while it has a person's settings, such
+ * as `spec.members` or a pause.
+ */
 function isPastRetention({ cluster, record, object, status, paused, clock }: ReconcileContext): boolean {
   if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster, record)) return false;
   if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;

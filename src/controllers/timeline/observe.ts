@@ -75,9 +75,10 @@ async function read(
 }
 
 /**
- * While a rescue is planned, reads the surviving replica a second time if another replica shows commits that the survivor seems to lack.
- * While a compute writes, that can happen merely because the other replica was read a moment later. Without the second read, those commits
- * would count as lost in one plan and not in the next. That would change the plan's id, and so invalidate a person's decision.
+ * While a rescue is planned, reads the survivor a second time if another replica shows commits that the survivor seems to lack. With a
+ * compute that is writing, the survivor can seem to lack commits merely because the other replica was read a moment later. Without the
+ * second read, one rescue plan would count those commits as lost, and the next plan would not. The plan's id would then change, and a
+ * person's decision for the old id would no longer be valid.
  */
 async function withSurvivorLast(
   context: ReconcileContext,
@@ -96,9 +97,9 @@ async function withSurvivorLast(
 }
 
 /**
- * The pageserver's last known position. If a rescue is planned, the result also has the position from the stored plan,
- * so that callers can tell whether the pageserver has moved since. Until a restarted operator has read the pageserver,
- * the plan's position stands in for the current one.
+ * The pageserver's last known position. If a rescue is planned, the result also has the pageserver's position as stored in the rescue's
+ * plan, so that callers can tell whether the pageserver has advanced since. After a restart of the operator, the stored position is used as
+ * the current position until the pageserver has been read.
  */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
@@ -122,8 +123,8 @@ function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: Pageserver
 }
 
 /**
- * Whether the reason for the rescue still holds: the replicas lack the WAL that the pageserver would have to read next. That stays true
- * forever for a timeline that was retired for this reason.
+ * Whether the reason for the rescue still holds: the replicas lack the WAL that the pageserver would have to read next. If the timeline was
+ * retired because of that missing WAL, the result is true forever.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -146,9 +147,9 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Marks the replicas as unable to continue the pageserver's WAL from its current position (`shortfall`). It is used while a rescue creates
- * seeds. Normally that mark ends when the pageserver advances, because that shows that a compute has sent the missing WAL to a replica. But
- * during a rescue the pageserver may advance because of the rescue itself.
+ * Adds `shortfall` to the pageserver's position. That mark means that no replica has the WAL which the pageserver must read next. Normally
+ * the mark ends when the pageserver advances, because a compute must then have sent the missing WAL to a replica. But while a rescue
+ * creates seeds, the rescue itself may make the pageserver advance. So this function moves the mark along with the pageserver.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -171,7 +172,7 @@ function replicasToRead({ spec, record, cluster }: ReconcileContext): Safekeeper
   return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...held, ...listed], cluster);
 }
 
-/** Repeats the read if it has revealed further members. While the members are unknown, it reads every safekeeper. */
+/** Reads the replicas again if the first read has revealed further members. While the members are unknown, all safekeepers are read. */
 async function withAllMembers(
   context: ReconcileContext,
   reads: Observation,
@@ -260,9 +261,8 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers the reads, and since when each safekeeper has given the same response. For a lost replica that time comes
- * from the `TimelineRecord`, and for an unreachable safekeeper from the scans, because either may have noticed the
- * problem before this timeline was read.
+ * Remembers each safekeeper's response, and since when that response has been unchanged. A problem may have been noticed before this read.
+ * So the start time of a lost replica is taken from the `TimelineRecord`, and the start time of an unreachable safekeeper from the scans.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

@@ -59,7 +59,8 @@ function outcomeOfPlan(
     case 'Pull':
       return queued(plan.intent.recipient, held);
     case 'Inspect': {
-      // Report a hollow replica even while its recovery waits, because its vote can lose commits.
+      // Report a hollow replica even while its recovery is only waiting, because the replica can vote in an election and so cause a loss of
+      // commits.
       const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
         return held === 'Uninspected' ? waitForEvidence(context, plan, waitedMs) : queued(plan.space, held);

@@ -34,8 +34,8 @@ const TIMEOUT_MS = 20_000;
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
 /**
- * Adds to each replica's status whether the pageserver has that replica's commits. This is done only while it is in doubt whether the
- * replicas and the pageserver have the same history.
+ * Compares each replica's last commit with the pageserver's, and adds the result to the replica's status. The comparison is made only while
+ * the replicas may have a different history than the pageserver.
  */
 export async function withPageserverCommits(
   context: ReconcileContext,
@@ -51,7 +51,7 @@ export async function withPageserverCommits(
   const [before, found] = [tracking.sharedCommits, new Map<string, SharedCommit>()];
   const compared = new Map(observation);
   using deadline = startDeadline(TIMEOUT_MS, 'comparing commits with the pageserver', signal);
-  // Compare the replicas one after the other, so that replicas with equal bytes can share one answer.
+  // Compare the replicas with the pageserver one at a time, so that a replica can reuse the result of an earlier replica with the same WAL.
   for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
     const { id, status } = holder;
     const position = minLsn(ingestedLsn, recordEnd(status.flushLsn));
@@ -71,8 +71,9 @@ export async function withPageserverCommits(
 }
 
 /**
- * Whether the replicas' commits have to be compared with the pageserver's. That is so during a rescue, and as soon as two histories are
- * seen. If the comparison waited for a rescue to be planned, the first plan could give up the history that the pageserver has.
+ * Whether the replicas' commits have to be compared with the pageserver's commits. They are compared during a rescue, and as soon as the
+ * operator sees two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up the history
+ * that the pageserver has.
  */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
   if (hasOpenRescue(context)) return true;
@@ -85,8 +86,8 @@ function isHistoryInDoubt(context: ReconcileContext, observation: Observation): 
 }
 
 /**
- * The key under which a comparison is cached. Its result holds until the pageserver restarts, or the replica's bytes
- * change.
+ * The cache key for the comparison of a replica's commits with the pageserver's. A cached result is valid until the pageserver restarts, or
+ * the replica's WAL changes.
  */
 function keyOf({ cluster, timeline }: ReconcileContext, { id, status }: Holder, position: Lsn): string {
   const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
@@ -108,8 +109,8 @@ async function compare(
 }
 
 /**
- * Checks whether a replica's `wal` has the pageserver's history, by comparing the times of their last commits before `position`. `timeUs`
- * is the time of the pageserver's last commit before that LSN.
+ * Checks whether a replica's WAL (`wal`) has the same history as the pageserver. For that, the replica and the pageserver must agree on the
+ * timestamp of the last commit before the LSN `position`. `timeUs` is that timestamp according to the pageserver.
  */
 export async function compareLastCommit(
   asking: Asking,
@@ -120,7 +121,8 @@ export async function compareLastCommit(
 ): Promise<SharedCommit> {
   const commit = await findLastCommit(wal, position);
   if (commit === undefined) {
-    // A pageserver's position is always the end of a WAL record. If it is inside a record of this WAL, their histories differ.
+    // A pageserver's position is always the end of a WAL record. So if the position lies inside a record of the replica's WAL, the replica
+    // and the pageserver have different histories.
     const isWithin =
       wal.endLsn >= position + RECORD_START_BYTES_MAX &&
       (await isWithinRecord(wal.readByte, position, wal.segmentBytes));

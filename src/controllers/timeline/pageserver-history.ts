@@ -11,8 +11,9 @@ import type { ReconcileContext } from './steps.ts';
 // docs/internals/histories.md).
 
 /**
- * Checks whether a pageserver that has stopped advancing is stuck in the middle of one of the replicas' WAL records,
- * which would show another history. Returns the pageserver's position, with the result in `isWithinRecord`.
+ * If the pageserver has stopped advancing, checks whether its position lies in the middle of a WAL record of a replica. Such a position
+ * shows that the pageserver and the replica have different histories. Returns the pageserver's position, with the result of the check in
+ * `isWithinRecord`.
  */
 export async function checkPageserverHistory(
   context: ReconcileContext,
@@ -27,8 +28,9 @@ export async function checkPageserverHistory(
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check only replicas whose history may diverge before the last WAL that the baseline knows. A history that
-    // diverges later was written in a term that the baseline does not have. The rescue's plan recognizes that without this check.
+    // Once a rescue is planned, check a replica only if its history may diverge before the end of the WAL that the baseline knows. A
+    // history that diverges after that end was written in a term that is not in the baseline. The rescue's plan recognizes such a term
+    // without this check.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

@@ -51,7 +51,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
-    // The placement may be from an earlier rescue, and the timeline may have been migrated again since.
+    // `placement` is the storage controller's answer about the timeline's members, which a rescue has asked for. Ignore that answer if its
+    // generation is lower than the baseline's, because the timeline was then migrated after that rescue.
     placement: (placement?.generation ?? 0) < (record.positions.baseline?.generation ?? 0) ? undefined : placement,
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
@@ -61,8 +62,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // Do not apply `spec.replace` to a timeline that is known to have a membership configuration, even while no replica
-    // shows it. Only a migration changes the members of such a timeline.
+    // Do not let `spec.replace` change the members of a timeline that is known to have a membership configuration, even while no replica
+    // reports that configuration. Only a migration changes the members of such a timeline.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

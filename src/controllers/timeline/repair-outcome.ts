@@ -16,16 +16,18 @@ const FAILURES_MAX = 3;
 type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
 /**
- * Whether `fencing: Never` forbids the repair. If the cluster has that setting, `restore` itself would refuse to copy. But `restore` does
- * not see a single timeline's setting, so in that case the operator must not request the repair.
+ * Whether `fencing: Never` forbids the repair. The setting may be on the cluster or on the timeline. `restore` sees the cluster's setting,
+ * and would refuse the copy by itself. But `restore` does not see a timeline's setting, so the operator has to enforce that setting by not
+ * requesting the repair.
  */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
 /**
- * Whether it is useless to wait for a pod's restart to replace a sealed replica. That is so if nobody may restart the pod. It is also so if
- * the last restart has left the seal in place, and the operator will not try again soon.
+ * Whether it is useless to wait for a restart of the pod to replace a sealed replica. Waiting is useless in two cases:
+ * - Nobody may restart the pod.
+ * - The last restart has left the seal in place, and the operator will not restart the pod again soon.
  */
 export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): boolean {
   const { cluster, record, timeline, settings, clock } = context;
@@ -40,9 +42,9 @@ export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): bo
 }
 
 /**
- * Finds out why a bad replica has not been replaced yet. The recovery plan cannot say that, because it knows nothing of
- * pods. The result says whether and when the operator restarts the pod, and how the last restart ended. It gives no
- * advice.
+ * Explains why a bad replica has not been replaced yet. The recovery plan cannot explain that, because the plan knows nothing of pods. The
+ * returned outcome says whether and when the operator will restart the pod, and how the last restart ended. Advice for a person is added
+ * later.
  */
 export function judgeRepair(
   context: ReconcileContext,
@@ -76,8 +78,10 @@ function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailu
 }
 
 /**
- * Whether the operator restarts the pod by itself. It leaves the restart to a person in two cases: the replica is
- * sealed in a pod that the operator does not manage, or the replica is otherwise bad and the storm brake is on.
+ * Whether the operator restarts the pod without a person. Even with `injectRestore` and the mode `Automatic`, a person has to restart the
+ * pod in two cases:
+ * - The replica is sealed, and the operator does not manage the pod.
+ * - The replica has a fault other than a seal, and the storm brake is on.
  */
 function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
   const { protection, recovery } = context.cluster.spec;
@@ -112,7 +116,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
     : { ...outcome, isRepairing: true, message, repairCause };
 }
 
-/** The last repair of this safekeeper. Undefined if that repair is known to have been for another problem than this timeline's. */
+/** The last repair of this safekeeper. Undefined if the repair is known to have been for other timelines, or for a different fault. */
 function lastRepair(
   { cluster, record }: ReconcileContext,
   id: SafekeeperId,

@@ -62,8 +62,8 @@ function learnMigration(
 
 /**
  * The safekeepers from which the timeline has begun to migrate away. An earlier operator process may have begun a migration without storing
- * that. So a former member also counts if its successor is already a member. The migration is then requested once more, which makes the
- * storage controller tell the computes the new members.
+ * that fact. So the result also has each former member whose successor is already a member. The operator then requests that migration
+ * again, because the request makes the storage controller tell the computes the new members.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
@@ -104,8 +104,8 @@ export function replacementEntry(
 
 /**
  * The value of `neon.safekeepers` for the compute, built from the addresses that the safekeepers advertise. A safekeeper's address is known
- * only while it has a compute. A missing address is guessed as the safekeeper's host plus a port, if all known addresses have that form and
- * the same port. Otherwise the value has a placeholder for a person to fill in.
+ * only while a compute is connected to that safekeeper. An unknown address is guessed if all known addresses are the safekeeper's host name
+ * with one common port. Otherwise the value has a placeholder for a person to fill in.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

@@ -44,9 +44,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before writing a status again that the API server has refused. The wait is short, because people see an outdated status
- * meanwhile. But it grows by `each` ms for every timeline that the operator is working on, so that the whole cluster causes about one such
- * write a second.
+ * How long to wait before repeating a status write that the API server has refused. The shortest wait is `min`, because people see an
+ * outdated status meanwhile. With many timelines being worked on, the wait is `each` ms per timeline, up to `max`. So the whole cluster
+ * repeats about one write a second.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
@@ -145,8 +145,8 @@ export class Reporter {
   }
 
   /**
-   * Writes the status. If that is refused, it is kept in memory: a missing permission, or an admission webhook that is
-   * down, must not stop a recovery.
+   * Writes the status. If the API server refuses the write, the status is kept in memory instead. A missing permission, or an admission
+   * webhook that is down, must not stop a recovery.
    */
   private async write(
     { cluster, tracking }: ReconcileContext,

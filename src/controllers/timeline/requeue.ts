@@ -21,13 +21,14 @@ const DETACHED_MS_MIN = 2_000;
 /** After a member was replaced: the shortest interval between checks whether the compute's `neon.safekeepers` names the successor. */
 const NEW_LIST_MS_MIN = 60_000;
 /**
- * With many timelines, the interval between a timeline's reconciles is at least their number times this, which allows 50 reads a second.
+ * The more timelines are waiting, the less often each is reconciled. The interval is at least the number of timelines times this many ms,
+ * for example 20 s for 1,000 timelines. That makes at most 50 reads a second.
  */
 const POLL_MS_EACH = 20;
 
 /**
- * A timeline's status says `Queued` only after it has been queued for this long. When many timelines queue together, most are restored
- * sooner, which saves that write.
+ * A timeline's status says `Queued` only after the timeline has been queued for this long. When many timelines queue together, most are
+ * restored within this time, and so never need that status write.
  */
 const QUEUE_UNREPORTED_MS = 20_000;
 
@@ -95,8 +96,8 @@ function backlogDelayMs(
 }
 
 /**
- * For how many ms the timeline can only wait, so that a reconcile would merely refresh its status. It is still reconciled sooner if a scan
- * finds a change, or if its turn in the queue of recoveries comes.
+ * For how many ms the timeline has nothing to do but wait, so that a reconcile would only refresh its status. The timeline is still
+ * reconciled sooner if a scan finds a change, or if its recovery reaches the front of the queue.
  */
 function idleForMs(outcome: Outcome, nowMs: number): number {
   if (outcome.kind === 'Queued') return Infinity;

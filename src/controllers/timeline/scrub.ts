@@ -20,9 +20,9 @@ const TIMEOUT_MS = 20_000;
 /**
  * Compares some segments between the members, different segments in each `round`, and marks members with wrong bytes as damaged.
  *
- * A repair needs enough witnesses, so only as many members are marked as can be spared. Any further member with wrong bytes is marked after
- * that repair. Until then it is safe to use as a witness: it still reports correctly where its WAL ends, and `restore` takes each WAL
- * record from a member that has that record intact.
+ * A repair needs enough witnesses, and a marked member is no witness. So only as many members are marked as can be spared. Any further
+ * member with wrong bytes is marked after the first repair. Until then, that further member is safe to use as a witness. The member still
+ * reports correctly where its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -63,12 +63,12 @@ export async function recheckDamage(
 ): Promise<DiskEvidence | undefined> {
   return await withMembers<DiskEvidence>(context, observation, signal, async (members, signal) => {
     const own = members.find((member) => member.id === id);
-    // The replica is offloaded. If it had wrong bytes, they were uploaded with it, so the damage remains.
+    // The replica is offloaded. If the replica had wrong bytes, those bytes are now in remote storage, so the damage remains.
     if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
     const { walSegmentSize: size, timelineStartLsn, backupLsn = INVALID_LSN } = own.status;
     const shared = sharedSegments(members);
-    // If the damaged segment is not known, check the segments that the members share. That happens after a restart of the operator, because
-    // it stores only which member was damaged.
+    // If the damaged segment is not known, check the segments that all members have. The segment is unknown after a restart of the
+    // operator, because the operator stores only which member was damaged.
     const names = damage.segments.length > 0 ? damage.segments : shared.map(({ name }) => name);
     for (const name of names.slice(-ROUND_SEGMENTS_MAX)) {
       const number = parseSegmentFileName(name, size)?.segment;
@@ -91,8 +91,8 @@ export async function recheckDamage(
 }
 
 /**
- * Whether the segment begins with zeros. That is how a lost WAL file shows in remote storage: a safekeeper cannot upload a missing file,
- * but it may have created the file again, empty, and uploaded that.
+ * Whether the segment begins with zeros. A segment of zeros in remote storage is the sign of a lost WAL file: the safekeeper may have
+ * created the missing file again, empty, and uploaded the empty file.
  */
 async function hasHole(
   { timeline }: ReconcileContext,

@@ -25,9 +25,9 @@ export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
 const CLUSTERS_MAX = 256;
 
 /**
- * Before a recovery, reads the SafekeeperCluster and the SafekeeperTimeline again from the API server. Returns why they no longer allow the
- * recovery, or undefined if they do. The cached objects are not enough, because they may be outdated without any sign: after etcd is
- * restored from a backup, a watch can stay open and deliver nothing.
+ * Before a recovery, reads the SafekeeperCluster and the SafekeeperTimeline again from the API server. Returns why these objects no longer
+ * allow the recovery, or undefined if the recovery is still allowed. The cache is not enough, because it may be outdated without any sign:
+ * after etcd is restored from a backup, a watch can stay open and deliver nothing.
  */
 export async function findStaleInput(
   { object, spec, cluster }: Basis,
@@ -61,7 +61,7 @@ function changeOf(
   return paused ?? (isDeepStrictEqual(now.value, before) ? undefined : `the ${kind}'s spec has changed`);
 }
 
-/** Reads SafekeeperClusters from the API server so that one read serves all timelines that are about to be restored. */
+/** Returns a function that reads a SafekeeperCluster from the API server. Recoveries that ask at about the same time share one request. */
 export function sharedClusters(
   read: (key: ObjectKey, signal: AbortSignal) => Promise<SafekeeperCluster>,
   clock: Pick<Clock, 'monotonicMs'>,

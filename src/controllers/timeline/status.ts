@@ -171,8 +171,8 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether the only news is that a safekeeper is down for a restart which the rescue's status already announces. The status is then not
- * written again, because every restart would otherwise cost a write for each of the safekeeper's timelines.
+ * Whether the only change in the status is the state of the safekeeper `restarting`, whose pod a rescue is restarting. The status already
+ * announces that restart, and so is not written again. Otherwise every restart would cost a write for each of the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
@@ -203,8 +203,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     ]),
     [status.proposal?.id, status.advice?.text, status.advice?.command],
     [status.alternative?.text, status.alternative?.command],
-    // Write the status when its note about an ignored annotation changes. The person who set the annotation is waiting for a response, and
-    // only the message has one.
+    // The status message has a note if the operator ignores a person's annotation. Write the status when that note changes, because the
+    // person is waiting for a response, and the note is the only response.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
@@ -299,8 +299,9 @@ export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }
 }
 
 /**
- * Whether a newly read status still shows this recovery. It may not if a second operator process believes that it is the leader. That
- * process overwrites `status.recovery` with its own recovery, and removes the field when it has finished.
+ * Whether a newly read status still shows this recovery. The recovery can vanish from the status if a second operator process believes that
+ * it is the leader. That second process overwrites `status.recovery` with its own recovery, and removes the field when that recovery has
+ * ended.
  */
 export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task: RecoveryTask): boolean {
   const { recipient, startedAt } = recoveryEntry(task);

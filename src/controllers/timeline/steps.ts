@@ -34,7 +34,7 @@ export interface ReconcileContext extends Observer {
   readonly object: SafekeeperTimeline | undefined;
   /** The object's status, as last reported. */
   readonly status: SafekeeperTimelineStatus;
-  /** The last rescue that was decided, as far as the API server has stored it. */
+  /** The last rescue on which a person has decided, as stored in the SafekeeperTimeline's status. */
   readonly rescue: Rescue | undefined;
   /** The object's parsed spec; undefined if there is no object, or its spec is invalid. */
   readonly spec: TimelineSpec | undefined;
@@ -84,14 +84,17 @@ export interface Rescuing {
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
-  /** The members on which the rescue may create its seed. Their pods can be restarted for that in any order. */
+  /**
+   * The members on which the rescue may create a seed. A seed is created when a member's pod restarts, and these pods can be restarted in
+   * any order.
+   */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** Set if the rescue gives the timeline a new baseline. The remembered positions of the replicas are then dropped. */
   readonly baseline?: Baseline | undefined;
   /** Why the timeline was given up, if it was. */
   readonly retired?: string | undefined;
   /**
-   * The value of the annotation `safekeeper.dev/rescue`, if it has just begun the rescue or was found to be invalid.
+   * The value of the annotation `safekeeper.dev/rescue`. Set only if that value has just started the rescue, or was found to be invalid.
    */
   readonly handled?: string | undefined;
 }
@@ -105,7 +108,8 @@ export interface Acted {
   readonly wanted?: WantedMigration | undefined;
   readonly rescuing?: Rescuing;
   /**
-   * A pull or a migration. It starts once the status shows it, because a restarted operator must know what was begun.
+   * A pull or a migration that is ready to start. It starts only after the timeline's status says so, because a restarted operator must
+   * know what was begun.
    */
   readonly pending?: {
     readonly kind: 'Pull' | 'Migrate';
@@ -124,7 +128,7 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /** Time in ms for which the timeline has been gone, or has waited for the same reason. */
+  /** Time in ms since the timeline ceased to exist, or since it began to wait for its current reason. */
   readonly waitedMs: number;
 }
 

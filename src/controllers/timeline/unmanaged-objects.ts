@@ -38,7 +38,10 @@ export class UnmanagedObjects {
     this.reporter = reporter;
   }
 
-  /** Writes the reason into the status of each such object. Returns the time in ms until they are checked again. */
+  /**
+   * For each SafekeeperTimeline of this timeline that the operator does not use, writes the reason into the object's status. Returns the
+   * time in ms until the objects are checked again.
+   */
   async report(key: ObjectKey, signal: AbortSignal): Promise<number> {
     const objects = this.options.objects.byIndex('timeline', key);
     const [leading] = byPrecedence(objects);
@@ -52,9 +55,9 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the object needs no reconcile of its own yet, because the first scan of its cluster will enqueue it. That saves one reconcile
-   * for each object when the operator starts. If the scan takes long, the objects are enqueued before it ends, so that their statuses say
-   * what they wait for.
+   * Whether the SafekeeperTimeline needs no reconcile yet, because the first scan of its cluster will enqueue the object anyway. Waiting
+   * for the scan saves one reconcile for each object when the operator starts. If the scan takes long, the objects are enqueued before the
+   * scan ends, so that their statuses say that they wait for it.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
@@ -125,8 +128,8 @@ export class UnmanagedObjects {
         'ClusterNotFound',
         `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
-    // If the operator created the object, advise a person to delete all objects of the missing cluster. The garbage collector has not
-    // deleted them, probably because a backup tool has restored them without their owner references.
+    // If the operator created this SafekeeperTimeline, advise a person to delete all SafekeeperTimelines of the missing cluster. The
+    // garbage collector has left these objects, probably because a backup tool has restored them without their owner references.
     return isMadeByInventory(metadata.labels)
       ? {
           ...missing('delete all SafekeeperTimelines that the operator created for that cluster'),

@@ -138,8 +138,8 @@ export class ClusterConnection implements AsyncDisposable {
   }
 
   /**
-   * Returns the last known token without waiting for the API server, which may be down for hours. Only a request whose
-   * token was refused waits until the Secret was read again.
+   * Supplies requests with the last known token, without waiting for the API server, which may be down for hours. A request waits for a new
+   * read of the token's Secret only if a server has refused the token.
    */
   private tokenSource(select: (credentials: Credentials) => string | undefined): TokenSource {
     const token = () => (this.applied === undefined ? undefined : select(this.applied.credentials));
@@ -160,8 +160,8 @@ export class ClusterConnection implements AsyncDisposable {
   }
 
   /**
-   * Reads the credentials again. Simultaneous callers share one read. It never throws, because the cluster's next
-   * reconcile reports any problem.
+   * Reads the credentials again. Simultaneous callers share one read. Errors are ignored, because the cluster's next reconcile reports any
+   * problem with the credentials.
    */
   private readAgain(): Promise<void> {
     this.reading ??= this.readAndApply()

@@ -73,9 +73,7 @@ export async function readCredentials(
   }
 }
 
-/**
- * A problem with a referenced Secret or ConfigMap that a person has to solve. No further reference is read after it.
- */
+/** A problem with a referenced Secret or ConfigMap that a person has to solve. Reading the credentials stops at the first such problem. */
 class CredentialError extends Failure {
   constructor({ path }: Reference, problem: string) {
     super('CredentialsInvalid', `${path}: ${problem}`, { retry: 'after-change' });

@@ -7,7 +7,7 @@ import type { KubeClient } from '../../../kube/kube-client.ts';
 const POD_HOST = /^(?<pod>[^.]+)\.[^.]+\.(?<namespace>[^.]+)\.svc(?:\.|$)/;
 const POD_NAME_LABEL = 'statefulset.kubernetes.io/pod-name';
 
-/** A pod that a safekeeper's URL names. Without `uid` it does not exist now. */
+/** A pod whose DNS name appears in a safekeeper's URL. `uid` is undefined if the pod does not exist now. */
 export interface NamedPod {
   readonly url: string;
   readonly name: string;
@@ -44,9 +44,10 @@ export async function listNamedPods(
 }
 
 /**
- * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a minute, so after a pod
- * was replaced, DNS returns its old address for that long. So once DNS has returned a pod's own address for a name, that name is from then
- * on resolved to the pod's address as the API server reports it. Other names, for example of a load balancer, are left to DNS.
+ * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a minute, and for that
+ * long they return the old address of a pod that was replaced. Each name is first resolved by DNS. Once DNS has returned the pod's own
+ * address, the name is known to belong to that pod, and is from then on resolved to the pod's address on the API server. Other names, for
+ * example of a load balancer, are always left to DNS.
  */
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();

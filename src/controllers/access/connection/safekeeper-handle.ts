@@ -16,8 +16,8 @@ export interface SafekeeperHandle extends SafekeeperAccess {
   /** The address at which the other safekeepers reach this one. */
   readonly peerUrl: string;
   /**
-   * A client for `peerUrl`, if that differs from `url`. It is only for checks, because the operator may be unable to
-   * reach that address.
+   * A client for `peerUrl`, if `peerUrl` differs from `url`. The client is used only for optional checks, because the operator may be
+   * unable to reach `peerUrl`.
    */
   readonly peerClient: SafekeeperClient | undefined;
   /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
@@ -73,8 +73,8 @@ export async function readProcess(
 }
 
 /**
- * How long to wait for a response from a replaced safekeeper. The timeout is short, because normally no response comes,
- * and each copy has to wait that long.
+ * How long to wait for a response from a replaced safekeeper. The timeout is short, because a replaced safekeeper normally never responds,
+ * and each recovery waits for this check before it copies.
  */
 const PRESENCE_TIMEOUT_MS = 1_000;
 

@@ -61,9 +61,9 @@ export class PodSearch {
   }
 
   /**
-   * Finds out which safekeeper runs in each of the current pods. While the API server does not list pods, it uses the
-   * previous list, because safekeepers keep running without the API server. Throws if there is no previous list and the
-   * problem may be temporary.
+   * Finds out which safekeeper runs in each of the current pods. If the API server fails to list the pods, the previous list is used,
+   * because safekeepers keep running without the API server. Throws if there is no previous list and the API server's failure may be
+   * temporary.
    */
   async refresh(
     { metadata }: SafekeeperCluster,
@@ -104,9 +104,9 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * The safekeepers that the previous operator process found, read from the cluster's status. If the spec has changed since, their addresses
- * are dropped, and a safekeeper is left out if its pod exists but no longer matches the selector. Throws when the API server is
- * unreachable.
+ * The safekeepers that the previous operator process found, read from the cluster's status. If the spec has changed since, the stored
+ * addresses are dropped. After such a change, a safekeeper is also left out if its pod exists but no longer matches the selector. Throws
+ * when the API server is unreachable.
  */
 export async function foundBefore(
   client: Pick<KubeClient, 'list'>,
@@ -135,8 +135,8 @@ function podsOfIdentities({ status }: SafekeeperCluster): Array<[SafekeeperId, s
 }
 
 /**
- * Reads one pod. Undefined if it does not exist, or if listing pods is forbidden. The search that follows reports the
- * missing permission.
+ * Reads one pod. Undefined if the pod does not exist, or if the operator may not list pods. A missing permission is reported later, by
+ * `PodSearch.refresh`.
  */
 async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name: string, signal: AbortSignal) {
   try {
@@ -196,9 +196,9 @@ function hasAddress({ metadata, spec, status }: Pod): boolean {
 const NONE: ReadonlySet<SafekeeperId> = new Set();
 
 /**
- * The safekeepers that a person has taken out of the cluster by changing the selector: their pods are still there, but
- * no longer match. A safekeeper whose pod is gone is not among them, because it may return. Throws when the API server
- * is unreachable.
+ * The safekeepers that a person has taken out of the cluster by changing the selector. Their pods still exist, but no longer match the
+ * selector. A safekeeper whose pod is gone does not count as taken out, because the pod may be created again. Throws when the API server is
+ * unreachable.
  */
 export async function findExcluded(
   client: Pick<KubeClient, 'list'>,
@@ -218,7 +218,7 @@ export async function findExcluded(
     const isExcluded = (uid = '') => existing.has(uid) && !selected.has(uid);
     return new Set(safekeepers.filter(({ podUid }) => isExcluded(podUid)).map(({ id }) => id));
   } catch (error) {
-    // Ignore the error here: the search that follows reports what a person has to change.
+    // Ignore these errors here. `PodSearch.refresh` lists the pods next, and reports what a person has to change.
     if (isApiError(error, 'Forbidden') || isApiError(error, 'BadRequest')) return NONE;
     throw error;
   }

@@ -7,7 +7,7 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 
 export interface Lifted {
   /**
-   * The time at which the run of `restore` that left these seals ended. The annotation about removed seals holds only for that run, because
+   * When `restore` finished the run that left these seals. The pod annotation that lists removed seals is valid only for that run, because
    * a later run in the same pod may have sealed the timelines again.
    */
   readonly reportedAt: string;

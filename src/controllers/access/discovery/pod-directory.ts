@@ -20,9 +20,7 @@ export interface Place {
 /** A safekeeper found by its pod. */
 export interface FoundSafekeeper extends Place {
   readonly id: SafekeeperId;
-  /**
-   * Whether no pod has this id now. The old address must then not be used, because it may belong to another safekeeper.
-   */
+  /** Whether the safekeeper has no pod now. Its old address must then not be used, because another safekeeper may have got that address. */
   readonly isGone: boolean;
   /** Why the pod at this address has no running safekeeper, if that is known. */
   readonly trouble: string | undefined;
@@ -82,14 +80,14 @@ const FORGET_AFTER_MS = 60 * 60_000;
 const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
- * Knows which safekeeper runs in which pod. Each pod is asked for its safekeeper's id once for each address that it has, and every scan
- * then checks that id. A safekeeper is remembered when its pod disappears: it then counts as unreachable, and the cluster does not count as
- * smaller.
+ * Knows which safekeeper runs in which pod. A pod is asked for its safekeeper's id when the pod is new or has a new address, and every scan
+ * then checks that id. A safekeeper whose pod disappears is not forgotten: the safekeeper counts as unreachable, and still counts towards
+ * the size of the cluster.
  *
  * When an id appears at a new address, the safekeeper's pod was restarted or replaced. After a replacement, the new address is used only
- * once the old pod is no longer listed, and the safekeeper no longer responds at the old address. Until then two processes may have the
- * same id, one of them on an old disk, so neither address is used. A response at the old address is ignored if that address now belongs to
- * another pod, such as a safekeeper of another cluster with the same id.
+ * once the old pod is no longer listed, and the safekeeper no longer responds at the old address. Until then neither address is used,
+ * because two processes may have the same id, and one process may have an old disk. A response at the old address is ignored if that
+ * address now belongs to another pod, such as another cluster's safekeeper with the same id.
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
@@ -180,8 +178,8 @@ export class PodDirectory {
   }
 
   /**
-   * The pods that were deleted before they ever responded, and that are expected to be created again. If they were ignored, the operator
-   * could assume that the cluster consists of only the remaining one or two safekeepers.
+   * The pods that were deleted before they ever reported an id, and that are expected to be created again. If the operator ignored these
+   * pods, it could assume that the cluster has only the remaining one or two safekeepers.
    */
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
     if (this.shortfall === undefined) return [];
@@ -233,10 +231,11 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The pod itself has changed its address, so no old process is left at the former one.
     if (home.podUid === pod.uid) return undefined;
-    // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. Either that pod is a different
-    // safekeeper, or it has the same id, and `refresh` already reports the conflict.
+    // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. With a different id, that pod
+    // runs another safekeeper. With the same id, `refresh` already reports the conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // A pod that has not reported an id has the old address. It may be the safekeeper's old pod only if that pod's UID is unknown.
+    // If a listed pod has the old address but has not reported an id, that pod may be the safekeeper's old pod. Assume so only if the old
+    // pod's UID is unknown.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();
@@ -245,8 +244,8 @@ export class PodDirectory {
   }
 
   /**
-   * Whether the old address now belongs only to other pods. False if the old pod's UID is unknown, because any pod
-   * could then be the old one.
+   * Whether the safekeeper's old address now belongs to other pods, and no longer to its old pod. False if the old pod's UID is unknown,
+   * because any pod at that address could then be the old pod.
    */
   private async belongsToAnother({ url, podUid }: KnownPlace, signal: AbortSignal): Promise<boolean> {
     if (podUid === undefined) return false;
@@ -256,8 +255,8 @@ export class PodDirectory {
   }
 
   /**
-   * Adds safekeepers whose id a person has stated in an annotation. An annotation never overrules the id that a
-   * safekeeper reports, and each scan checks the id at the address.
+   * Adds the safekeepers whose id a person has stated in a pod annotation. An annotation never overrules the id that a safekeeper reports.
+   * Each scan checks that the safekeeper at the pod's address really has the stated id.
    */
   private noteStated(silent: readonly SafekeeperPod[]): void {
     for (const { statedId, url = '', uid } of silent) {

@@ -32,14 +32,17 @@ export interface PodWatchOptions {
 }
 
 /**
- * Watches the pods to notice at once when a safekeeper's container stops, which makes the last scan of that safekeeper out of date. To tell
- * that, it remembers the pod's UID and restart count at each scan. A container that has stopped stays stopped, so if the watch lags or is
- * forbidden, the operator learns of the stop later, but never learns anything wrong.
+ * Watches the pods, to notice at once when a safekeeper's container stops. Such a stop makes the last scan of that safekeeper out of date.
+ * A stop is recognized by comparing the pod's UID and restart count with their values at the last scan. If the watch lags or is forbidden,
+ * the operator learns of a stop later, but never sees a stop that did not happen.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
-  /** By pod UID, the highest restart count at which the safekeeper's container is known to have stopped. Infinity for a deleted pod. */
+  /**
+   * For each pod UID, the latest run of the safekeeper's container that is known to have ended. A run is numbered by the restart count
+   * during that run, so the first run is 0. Infinity for a deleted pod.
+   */
   private readonly ended = new Map<string, number>();
   /** The pod whose annotation holds the lock that lets one pod stop at a time (the *turn*). */
   private turnKeeper: Pod | undefined;
@@ -51,7 +54,7 @@ export class PodWatch {
     return this.scanned.get(id);
   }
 
-  /** Why the safekeeper's last scan is out of date, if its container has stopped since that scan. */
+  /** If the safekeeper's container has stopped since the last scan, says how: the pod was deleted, or the container was restarted. */
   describeEnd(id: SafekeeperId): string | undefined {
     const run = this.scanned.get(id);
     const last = this.ended.get(run?.uid ?? '') ?? -1;
@@ -114,8 +117,8 @@ export class PodWatch {
   }
 
   /**
-   * Notices the start of a planned restart: the operator's own, or a drain. Evictions by the kubelet or the node
-   * controller have other reasons, and do not count.
+   * Notices the start of a planned restart: the operator has deleted the pod, or a node drain has evicted it. An eviction by the kubelet or
+   * the node controller does not count as planned. It is recognized by a different reason in the pod's condition `DisruptionTarget`.
    */
   private followRestart(change: Change<Pod>, clock: Runtime['clock']): void {
     const { object: pod } = change;
@@ -137,7 +140,8 @@ export class PodWatch {
   private take(change: Change<Pod>): PodChange | undefined {
     const { object: pod } = change;
     const { uid = '' } = pod.metadata;
-    // The watch also reports a pod as deleted if it merely stops matching the selector. The next scan corrects that.
+    // The watch also reports a pod as deleted if the pod merely stops matching the selector. Its safekeeper then wrongly counts as stopped,
+    // but only until the next scan.
     const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
     const isFirstSight = change.kind === 'Added' && last < Infinity;
     const known = this.ended.get(uid) ?? -1;

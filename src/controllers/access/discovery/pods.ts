@@ -37,10 +37,10 @@ export interface SafekeeperPod {
    * replica.
    */
   readonly sealed?: RestoreReport['sealed'];
-  /** The container and the directory in which a person can remove the pod's seals. Undefined if it has none. */
+  /** The container and the directory in which a person can remove the pod's seals. Undefined if the pod has no seals. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   readonly lifted?: Lifted;
-  /** Set if `restore` can read remote storage for a rescue, either in this pod or in the pod that would replace it. */
+  /** Set if `restore` can read remote storage for a rescue, either in this pod or in the new pod that a restart would create. */
   readonly storageReader?: PodStorageReader | undefined;
 }
 

@@ -3,8 +3,8 @@ import type { Inventory, SafekeeperView } from './inventory.ts';
 import type { Ownership } from '../../../recovery/access/ownership.ts';
 
 /**
- * Notices that all safekeepers lost all their timelines while no operator ran. Most timelines are then not known by
- * name: the cluster's status only has their number.
+ * Notices that all safekeepers lost all their timelines while no operator ran. The operator then does not know the ids of most lost
+ * timelines, because the cluster's status stores only how many timelines there were.
  */
 export class EmptiedCluster {
   /** A lower bound on the number of timelines that are missing. */
@@ -22,8 +22,10 @@ export class EmptiedCluster {
   }
 
   /**
-   * Updates `count` from a scan. `expected` has the safekeepers that should respond, and is empty while some are unknown. `namedCount` is
-   * the number of timelines that are known by name. They are not counted here, because each of them reports its own loss.
+   * Updates `count`, the number of missing timelines, from a scan.
+   * - `expected` has the safekeepers that should respond. It is empty while the operator has not yet identified all safekeepers.
+   * - `namedCount` is the number of timelines whose ids the operator knows. Each of these timelines reports its own loss, so `count` leaves
+   *   them out.
    */
   follow(
     { views }: Pick<Inventory, 'views'>,
@@ -38,8 +40,8 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // If the storage controller lists the timelines, the missing ones are known by name. Each then reports its own loss, so they need not
-    // be counted here.
+    // If the storage controller has listed each safekeeper's timelines, the operator knows the ids of the missing timelines. Each of those
+    // timelines then reports its own loss, so `count` need not include them.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
     // End the alarm only when as many timelines are back as were missing. A few timelines prove nothing, because computes may have created
     // them again, empty.

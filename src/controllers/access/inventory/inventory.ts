@@ -8,8 +8,8 @@ import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
 import type { IdConflict } from '../connection/access-causes.ts';
 
 /**
- * What the last scan has found out about a safekeeper. If it did not respond, some fields are from the last scan that
- * it did respond to.
+ * What the last scan has found out about a safekeeper. If the safekeeper did not respond, some fields keep their values from its last
+ * response.
  */
 export interface SafekeeperView {
   readonly id: SafekeeperId;
@@ -53,8 +53,8 @@ export interface Inventory {
 export const EMPTY_INVENTORY: Inventory = { views: new Map(), startedMs: 0 };
 
 /**
- * A request that fails only after this long counts as timed out. Both a running safekeeper and a closed port answer
- * sooner.
+ * A request that takes at least this long to fail counts as timed out. A running safekeeper responds sooner, and a closed port refuses the
+ * connection sooner.
  */
 const SILENCE_MS = 1_000;
 
@@ -75,7 +75,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** Safekeeper ids that were reported at another safekeeper's address, each with that address. */
+  /** The ids that a scan got at an address where it expected another safekeeper. Each id maps to that address. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -172,8 +172,8 @@ async function listTimelines(
 }
 
 /**
- * Compares two scans. `changed` has the safekeepers for which earlier reads of replicas are out of date, and
- * `restarted` those of them that have a new process.
+ * Compares two scans. `changed` has the safekeepers whose replicas must be read again, because the earlier reads are out of date.
+ * `restarted` is the subset of `changed` whose process has restarted.
  */
 export function compareScans(
   before: Inventory,
@@ -193,7 +193,7 @@ export function compareScans(
 /** A safekeeper that just became unreachable is probably restarting, so it is asked again soon. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
-/** How often an unreachable safekeeper is scanned. Only scans notice its return, for which timelines may be waiting. */
+/** How often an unreachable safekeeper is scanned. Timelines may be waiting for the safekeeper, and only a scan notices that it is back. */
 const UNREACHABLE_RECHECK_MS = 10_000;
 
 /** Milliseconds until the next scan for safekeepers that are unreachable; infinite when all respond. */

@@ -1,6 +1,6 @@
 // To force a pageserver to upload, a rescue sets the tenant's `checkpoint_timeout` to one second plus one millisecond. No person would
-// choose that value, so the operator can recognize it as its own. The micro- and nanoseconds of this *forced* value encode the tenant's
-// previous setting. So any operator can put the previous setting back, even if the SafekeeperTimeline of the rescue is gone.
+// choose that value, so the operator can tell that a rescue has set it. The micro- and nanoseconds of this *forced* value encode the
+// tenant's previous setting. So any operator process can put the previous setting back, even if the rescue's SafekeeperTimeline is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
 const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;
@@ -11,8 +11,8 @@ export function isForced(setting: string): boolean {
 }
 
 /**
- * The short `checkpoint_timeout` that forces an upload. Its micro- and nanoseconds encode `own`, the tenant's original setting, which is
- * empty if the tenant has none. `own` is not encoded if it is not a whole number of seconds, or is above 11 days.
+ * The short `checkpoint_timeout` that forces an upload. `own` is the tenant's original setting, or empty if the tenant has no setting. The
+ * result encodes `own` in its micro- and nanoseconds. Only a whole number of seconds up to 11 days can be encoded.
  */
 export function forcedInPlaceOf(own: string): string {
   const noted = own === '' ? 1 : secondsOf(own) + 2;

@@ -41,10 +41,10 @@ interface Known extends PageserverPosition {
   /**
    * Whether the pageserver is known to have the same WAL history as the replicas.
    *
-   * - `Advanced`: yes, because it has just read WAL from them.
-   * - `Checked`: yes, because the replicas' WAL was checked at this position.
+   * - `Advanced`: yes, because the pageserver has just read WAL from the replicas.
+   * - `Checked`: yes, because the replicas' WAL was checked at the pageserver's position.
    * - `Outdated`: no longer known, because the replicas may have changed. Even a higher position at the next read proves nothing, because
-   *   the pageserver may have reached it before the replicas changed.
+   *   the pageserver may have advanced before the replicas changed.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -92,8 +92,8 @@ export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
   /**
-   * Tenants whose positions are being read on request, without waiting for the next periodic read of all tenants. Each has the callbacks
-   * that wait for the result, by `tenant/timeline`.
+   * The tenants for which a caller has asked to read the pageservers' positions now, ahead of the next periodic read of all tenants. Each
+   * tenant maps to the callbacks that wait for the result, by `tenant/timeline`.
    */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
@@ -119,8 +119,8 @@ export class Positions {
   }
 
   /**
-   * Whether a pageserver that the previous operator process reported as stuck should still be reported. True until this process has read
-   * every tenant once. If a pageserver is behind at that first read, it counts as stuck at once, without the usual wait.
+   * Whether to keep reporting a stuck pageserver that the previous operator process reported. True until this process has read every tenant
+   * once. A pageserver that is behind the replicas at that first read counts as stuck at once, without the usual wait of `STUCK_MS`.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -175,8 +175,9 @@ export class Positions {
   }
 
   /**
-   * Whether the pageserver's position is still `lsn`, and the replicas' WAL has not been checked at that position yet. If the last known
-   * position is too old to tell, this returns false and asks the pageserver again. `onStill` is called if the position is then unchanged.
+   * Whether the pageserver's position is still `lsn`, and the replicas' WAL has not been checked at `lsn` yet. If the last response from
+   * the pageserver is too old to tell, the function returns false and asks the pageserver again. `onStill` is called if the new response
+   * still has the position `lsn`.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -201,8 +202,9 @@ export class Positions {
   }
 
   /**
-   * Schedules a new read of the pageservers' positions in all tenants. Call it when a safekeeper may have just started. Its disk may have
-   * been rolled back while it was stopped, which a comparison with those positions can show.
+   * Schedules a new read of the pageservers' positions in all tenants. Call it when a safekeeper may have just started. The safekeeper's
+   * disk may have been rolled back to a snapshot while the safekeeper was stopped. Comparing the replicas with the pageservers' positions
+   * can reveal such a rollback.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;

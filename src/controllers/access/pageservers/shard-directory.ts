@@ -8,13 +8,13 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
-   * Set if the shard's pageserver no longer lists it, or does not respond. The entry is kept, so that an attachment of
-   * the shard with an older generation is still recognized as outdated.
+   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept for its attachment generation: if
+   * another pageserver lists the same shard with a lower generation, that pageserver's copy is still recognized as outdated.
    */
   readonly isGone: boolean;
   /**
-   * Whether the shard was listed at a time when all pageservers responded. If not, a pageserver that did not respond may have taken the
-   * shard over.
+   * Whether the shard was listed at a time when all pageservers responded. If false, the shard may have moved to a pageserver that did not
+   * respond.
    */
   readonly isConfirmed: boolean;
 }
@@ -78,8 +78,9 @@ export class ShardDirectory {
   }
 
   /**
-   * Forgets the shards that no pageserver lists any more, except those of the `wanted` tenants. If a deleted tenant is created again, its
-   * generation starts at 1, and would look outdated beside the remembered shards.
+   * Forgets the shards that no pageserver lists any more, except the shards of the `wanted` tenants. Forgetting matters when a deleted
+   * tenant is created again. The new shards then start at attachment generation 1, and would look outdated beside the remembered old
+   * shards.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {

@@ -10,8 +10,8 @@ import type { ShardDirectory } from './shard-directory.ts';
 export interface UploadsOptions {
   readonly directory: ShardDirectory;
   /**
-   * The storage controller, if there is one. A tenant's settings are then changed through the controller, because it
-   * would undo a change made directly at a pageserver, and only it can change all shards.
+   * The storage controller, if there is one. A tenant's settings are then changed through the controller, for two reasons: the controller
+   * would undo a change made directly at a pageserver, and only the controller can change all shards.
    */
   readonly controller: PageserverClient | undefined;
   readonly clock: Clock;
@@ -62,8 +62,9 @@ export class Uploads {
   }
 
   /**
-   * Puts the tenant's original `checkpoint_timeout` back, after a rescue has shortened it. Changes nothing if somebody has set another
-   * value meanwhile, or if the original value is unknown. It is known from `stored`, or because the short value encodes it.
+   * Puts the tenant's original `checkpoint_timeout` back, after a rescue has shortened the setting. The original value is taken from
+   * `stored`, or else decoded from the short value (see forced-timeout.ts). Nothing is changed if the original value is unknown, or if
+   * somebody has set another value meanwhile.
    */
   async reset(tenant: TenantId, stored: string | undefined, signal: AbortSignal): Promise<void> {
     const setting = await this.setting(tenant, signal);
@@ -98,9 +99,11 @@ export class Uploads {
   }
 
   /**
-   * Looks at the timeline's WAL that the pageserver has read but not uploaded. Returns undefined if there is no such WAL, or if some of it
-   * changes data. Otherwise it consists of records that change no data, which a pageserver never uploads on their own. The result is then
-   * `Needed` if a branch of the tenant begins in WAL that is not uploaded, and `Droppable` if no branch does.
+   * Classifies the timeline's WAL that the pageserver has read but not uploaded. If that WAL has only records that change no data, the
+   * pageserver never uploads it. The result is:
+   * - undefined if there is no such WAL, or if one of its records changes data.
+   * - `Needed` if no record changes data, and a branch of the tenant begins in WAL that is not uploaded.
+   * - `Droppable` if no record changes data, and no branch begins in WAL that is not uploaded.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -108,9 +111,9 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver forget WAL records that change no data and are not uploaded. For that it attaches the tenant again, which takes
-   * all the tenant's timelines back to their last upload. So it does nothing if a timeline would lose data. Timelines for which `hasQuorum`
-   * returns true lose nothing, because the pageserver reads their WAL from the safekeepers again.
+   * Makes the pageserver forget WAL records that change no data and are not uploaded. The function does so by attaching the tenant again,
+   * which takes all the tenant's timelines back to their last upload. The tenant is not attached again if a timeline would lose data that
+   * way. A timeline for which `hasQuorum` returns true loses nothing, because the pageserver reads its WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -144,7 +147,8 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Return false for a sharded tenant. Its shards do upload their position after WAL records that change no data.
+    // Return false for a sharded tenant, because it does not have this problem: a shard's uploaded position advances even over WAL records
+    // that change no data.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))

@@ -11,7 +11,10 @@ import { RecoveryQueue } from './recovery-queue.ts';
  * then those with a connected compute. Otherwise the order is that of arrival.
  */
 export interface Exposure {
-  /** Whether commits wait for this recovery. If so, `maxRate` does not delay its copy, but the copy's bytes still delay later copies. */
+  /**
+   * Whether commits wait for this recovery. If so, `maxRate` does not delay this recovery's copy. The copied bytes still count against
+   * `maxRate`, and so delay later copies.
+   */
   readonly commitsWait: boolean;
   readonly presentReplicas: number;
   readonly computeConnected: boolean;
@@ -50,14 +53,14 @@ interface Ticket extends Candidate {
   readonly arrival: number;
 }
 
-/** How long a recovery waits for its turn to pull. After that it leaves the queue, and has to be planned and prepared again. */
+/** How long a recovery waits for its turn to pull. After this time the recovery is given up, and has to be planned and prepared again. */
 export const TURN_TIMEOUT_MS = 10_000;
 /** The longest time that may pass between a recovery's last read of the replicas and its pull. */
 export const PULL_TIMEOUT_MS = 1_000;
 
 /** Limits on how many recoveries may prepare their pull at once, for example by checking disks and raising the fence. */
 interface LookaheadLimits {
-  /** At most this many recoveries may be under way for each pull that the concurrency limits allow. */
+  /** The number of recoveries under way may be at most this factor times the number of pulls that may run at once. */
   readonly factorMax: number;
   /** A further recovery begins only if its pull can be expected to start within this time. */
   readonly waitMs: number;
@@ -115,7 +118,7 @@ export class Admission {
     return this.running.size + this.waiting.size > 0;
   }
 
-  /** About how many more recoveries could begin now, if all have the same recipient. */
+  /** An estimate of how many more recoveries could begin now. It assumes that all recoveries have the same recipient. */
   get freeCount(): number {
     const { maxConcurrent, maxPerRecipient } = this.limitsFor(RECOVERIES);
     return Math.min(maxConcurrent, maxPerRecipient) - this.running.size - this.waiting.size;
@@ -145,8 +148,8 @@ export class Admission {
   }
 
   /**
-   * Keeps a timeline's place in the queue without starting its recovery. It is for a timeline that the limits would admit, but that has to
-   * wait for another recovery to end.
+   * Keeps a timeline's place in the queue without starting its recovery. Call it if the concurrency limits would allow the recovery, but
+   * the timeline still has to wait for another recovery to end.
    */
   keepWaiting(candidate: Candidate): void {
     this.enqueue(candidate);
@@ -208,8 +211,8 @@ export class Admission {
   }
 
   /**
-   * Estimates the time of a pull from its size, as long as no pull has ended. Without an estimate, the next recoveries
-   * would be prepared only after the first pulls have ended.
+   * Estimates the duration of a pull from its size. The estimate is used until the first pull has ended and given a measured duration.
+   * Without any duration, further recoveries would not be prepared while the first pulls run.
    */
   private guessPullMs(): number {
     const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));

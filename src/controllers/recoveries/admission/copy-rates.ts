@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/clock.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 
 /**
- * Keeps the copies to each recipient below an average rate by pauses between them. A safekeeper copies one timeline as
- * fast as it can, so a large one is followed by a long pause.
+ * Limits the average rate of the copies to each recipient, by pausing between copies. A single copy cannot be slowed down, because a
+ * safekeeper copies as fast as it can. So a large copy is followed by a long pause.
  */
 export class CopyRates {
   private readonly clock: Clock;
