@@ -8,6 +8,7 @@ import { isApiError, KubeApiError } from '../../kube/api-error.ts';
 import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { Store } from '../../kube/watching/store.ts';
+import { wasLedgerKept } from '../state/ledger-gap.ts';
 import { Ledger } from '../state/ledger.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
 import type { TimelineTable } from '../state/table.ts';
@@ -127,7 +128,7 @@ export class Ledgers {
     const nowMs = this.options.clock.monotonicMs();
     const sinceMs = this.refusedSinceMs.get(keyOf(cluster)) ?? nowMs;
     this.refusedSinceMs.set(keyOf(cluster), sinceMs);
-    return cluster.status?.protection?.timelines?.areAllStored === true && nowMs - sinceMs < PERMISSION_WAIT_MS;
+    return wasLedgerKept(cluster.status ?? {}) && nowMs - sinceMs < PERMISSION_WAIT_MS;
   }
 
   /** Does the work that is due on one ledger, and returns the pause in ms until the next call. */

@@ -28,11 +28,8 @@ export class LedgerGap {
    * Also undefined if the cluster's status has no count of timelines, because the ledger then cannot be checked against that count.
    */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
-    const { records, protection, timelines, safekeepers = [] } = status;
-    // Release 0.3.0 had no field `keepsLedger`. That release set `areAllStored` to show that it kept the ledger up to date, but did so only
-    // in a protected cluster.
-    const wasKept = records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
-    if (wasKept || timelines === undefined) return undefined;
+    const { timelines, safekeepers = [] } = status;
+    if (wasLedgerKept(status) || timelines === undefined) return undefined;
     const countedAtMs = Math.max(0, ...safekeepers.map(({ lastSeen = '' }) => Date.parse(lastSeen) || 0));
     return new LedgerGap(timelines.total + retiredCount, countedAtMs);
   }
@@ -63,4 +60,10 @@ export class LedgerGap {
     this.unconfirmed.set(key, entry);
     return true;
   }
+}
+
+/** Whether the operator that wrote this status kept the ledger up to date. */
+export function wasLedgerKept({ records, protection }: SafekeeperClusterStatus): boolean {
+  // Release 0.3.0 had no field `keepsLedger`. That release set `areAllStored` instead, but only in a protected cluster.
+  return records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
 }

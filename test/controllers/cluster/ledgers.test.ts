@@ -92,3 +92,23 @@ test('a quota that leaves room only for the journal is no problem while that hol
   await pass(5, (round) => commitTo(table!, 200 + round));
   expect([journalSize('a'), table!.ledgerProblem]).toEqual([215, undefined]);
 });
+
+test.each([
+  ['nobody has kept it', {}, false],
+  ['an operator has kept it', { records: { keepsLedger: true } }, true],
+  ['release 0.3.0 has kept it', { protection: { timelines: { areAllStored: true } } }, true],
+])('a ledger that may not be read is waited for only if it exists: %s', async (_name, status, waits) => {
+  let nowMs = 0;
+  const clock = { monotonicMs: () => nowMs } as never;
+  const cluster = { metadata: { namespace: 'neon', name: 'a', uid: 'a' }, status } as never;
+  const client = { get: () => Promise.reject(new KubeApiError(403, 'Forbidden', 'no')) };
+  const ledgers = new Ledgers({ client, clock, log: createLogger('silent') } as never);
+  const isRefused = () =>
+    ledgers.load(cluster, new TimelineTable(cluster, [], clock), never).then(
+      () => false,
+      () => true,
+    );
+  expect(await isRefused()).toBe(waits);
+  nowMs += 60_000;
+  expect(await isRefused()).toBe(false);
+});
