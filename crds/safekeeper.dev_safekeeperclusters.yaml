@@ -2005,8 +2005,8 @@ spec:
                             again, empty.
                           type: boolean
                         groups:
-                          description: The timelines, grouped by their members and state. If there are more than 500, the list has only timelines
-                            that lack a replica or were deleted, and perhaps not all of those.
+                          description: The timelines, grouped by their members and state. If there are more than 500 timelines, the list has only
+                            timelines that lack a replica or were deleted, and perhaps not all of those.
                           items:
                             properties:
                               hasGeneration:

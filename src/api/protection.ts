@@ -413,7 +413,7 @@ export const protectionStatusSchema = z
           .describe("True if the ledger (the operator's ConfigMaps) lists every timeline of the cluster.")
           .optional(),
         groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
-          `The timelines, grouped by their members and state. If there are more than ${NAMED_TIMELINES_MAX}, ` +
+          `The timelines, grouped by their members and state. If there are more than ${NAMED_TIMELINES_MAX} timelines, ` +
             'the list has only timelines that lack a replica or were deleted, and perhaps not all of those.',
         ),
       })

@@ -155,7 +155,7 @@ function explainOfControlFile(finding: ControlFileFinding): string {
     case 'UploadTooShort':
       return `The timeline was offloaded at ${formatLsn(finding.offloadedLsn)}, but its uploaded segment ${finding.name} ends at ${formatLsn(finding.flushLsn)}: WAL between the two is lost here.`;
     case 'UploadOfOther':
-      return `The partial segment ${JSON.stringify(finding.name)} in remote storage is not that of safekeeper ${finding.safekeeperId}: its owner may delete it at any time.`;
+      return `The partial segment ${JSON.stringify(finding.name)} in remote storage was not uploaded by safekeeper ${finding.safekeeperId}. The safekeeper that uploaded the segment may delete it at any time.`;
     default:
       return assertNever(finding);
   }

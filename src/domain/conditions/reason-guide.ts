@@ -111,7 +111,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`See ${link('branches in doubt', 'lost-timelines.md#branches-in-doubt')}.`,
   },
   ReplicaHollow: {
-    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute refills it.`,
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
     more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. Computes do not create lost replicas again, empty, if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {

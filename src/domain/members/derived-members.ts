@@ -151,7 +151,7 @@ function fromCluster(
       // got a copy of the timeline, by hand or from `restore`.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
-        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start a compute, or set spec.members to these ids. Otherwise add it again to the SafekeeperCluster.`;
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If neon.safekeepers now names ${formatIds(cluster)}, start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
         return { kind: 'MembersUnknown', message };
       }
       const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;

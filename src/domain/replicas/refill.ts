@@ -141,11 +141,11 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
     const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
     return (
       `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. The ` +
-      `operator raises the members' term and sends the configuration, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
+      `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
   return (
-    `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, which refills it: ${missing}. ` +
+    `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, and sends this replica its missing WAL: ${missing}. ` +
     'Until that is done, the replica votes with incomplete WAL, so commits can be lost.'
   );
 }

@@ -72,7 +72,7 @@ export class CrdGaps {
     if (parts.length > 0) {
       this.log.warn(
         { resource: this.type.plural, parts },
-        'The CRD is older than this operator, which leaves out the parts that the CRD does not know',
+        'The CRD is older than this operator. The operator does not write the status fields that the CRD does not know',
       );
     }
     return true;

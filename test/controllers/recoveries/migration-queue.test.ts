@@ -88,7 +88,7 @@ test('a timeline that needs no migration any more leaves the queue, even if its 
         key: key(each),
         cluster,
         timeline: TIMELINE,
-        record: { branches: NO_BRANCH_FACTS },
+        record: { branches: NO_BRANCH_FACTS, positions: {} },
         tracking: {},
         status: {},
       } as never,

@@ -16,7 +16,9 @@ test('a replica that a compute created again without a generation gets it behind
   expect([generationOf(3), compute.elections]).toEqual([0, 1]);
 
   await world.until('it has the configuration', () => generationOf(3) === generationOf(1));
-  const refilled = await world.untilTimeline(1, 'refilled', ({ status }) => status?.message?.includes('refills it: '));
+  const refilled = await world.untilTimeline(1, 'refilled', ({ status }) =>
+    status?.message?.includes('its missing WAL: '),
+  );
   expect(reasonsOf(refilled)).toBe('ReplicaHollow/-/ReplicaHollow');
   await world.pass(60);
   expect([compute.elections, world.pulls()]).toEqual([2, []]);

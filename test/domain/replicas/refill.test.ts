@@ -35,7 +35,7 @@ describe('a replica that a compute created again without generations', () => {
   const leader = present({ compute: 'Streaming', commitLsn: 1_000 });
   const hollow = { 1: leader, 2: leader, 3: present({ flushLsn: 0 }) };
   const HOLLOW = { kind: 'Blocked', reason: 'ReplicaHollow' };
-  const REFILLING = { ...HOLLOW, message: expect.stringContaining('which refills it') };
+  const REFILLING = { ...HOLLOW, message: expect.stringContaining('sends this replica its missing WAL') };
 
   test('is an alarm without a task for a person while its WAL grows', () => {
     expect(plan(hollow, { sinceMs: NOW_MS - GRACE_MS + 1 })).toMatchObject(REFILLING);
@@ -60,7 +60,10 @@ describe('a replica that a compute created again without generations', () => {
     };
     const answers = { 1: rescued, 2: rescued, 3: log(2n, 100n, 9_000) };
     const found = plan(answers, { baseline, sinceMs: NOW_MS - GRACE_MS + 1 });
-    expect(found).toMatchObject({ ...HOLLOW, message: expect.not.stringContaining('which refills it') });
+    expect(found).toMatchObject({
+      ...HOLLOW,
+      message: expect.not.stringContaining('sends this replica its missing WAL'),
+    });
   });
 
   test('gets one fence for each start of its process when it is not refilled', () => {
@@ -161,7 +164,9 @@ describe('a replica that a compute created again in a timeline with generations'
   });
 
   test('is refilled by the compute when it has the configuration', () => {
-    const refilling = { message: expect.stringContaining('A compute is connected, which refills it') };
+    const refilling = {
+      message: expect.stringContaining('A compute is connected, and sends this replica its missing WAL'),
+    };
     expect(
       plan(
         { 1: led({ peerHorizonLsn: 600 }), 2: led(), 3: created({ membership, flushLsn: 500 }) },
