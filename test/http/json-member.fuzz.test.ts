@@ -48,12 +48,12 @@ test('a member is found in an object of any pieces', { timeout: FUZZ_TIMEOUT_MS 
 });
 
 test.each([
-  ['{}', 'does not end'],
-  [`{"other": {"${NAME}": 1}}`, 'does not end'],
+  ['{}', 'not a complete JSON object'],
+  [`{"other": {"${NAME}": 1}}`, 'not a complete JSON object'],
   [`[{"${NAME}": 1}]`, 'not an object'],
   [`{"${NAME}": 1}}`, 'more closing brackets'],
   [`{"${NAME}": 1}{}`, 'not an object'],
-  ['', 'does not end'],
+  ['', 'not a complete JSON object'],
 ])('%s is refused', async (text, problem) => {
   await expect(read(text, [])).rejects.toMatchObject({ message: expect.stringContaining(problem) as unknown });
 });
