@@ -8,8 +8,8 @@ import { diskOf, explainFailure, removeAll, withNewDisk } from './safekeepers.ts
 beforeAll(removeAll);
 beforeEach(explainFailure);
 
-/** By .ci/run, and by test/node/release. */
-const RUN_ELSEWHERE = new Set(['Try it', 'From a release']);
+/** By .ci/run, by test/node/release, and by test/deploy/chart.real.test.ts. */
+const RUN_ELSEWHERE = new Set(['Try it', 'From a release', 'Links to the runbooks']);
 
 test('each shell block of the README and the install guides has a test', () => {
   const tests = readdirSync(import.meta.dirname)
