@@ -4,6 +4,7 @@ import { Failure } from '../../src/base/failure.ts';
 import { withFingerprints } from '../../src/controllers/timeline/fingerprints.ts';
 import { continuityOf } from '../../src/domain/fingerprint.ts';
 import { relate } from '../../src/domain/history/history.ts';
+import { findConflict } from '../../src/domain/replicas/conflict.ts';
 import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
 import { changed, recordOf, written } from '../support/domain/rescues.ts';
 
@@ -22,7 +23,8 @@ const BASELINE = recordOf(upTo(OLD_END), {
 });
 
 /** Each safekeeper hashes to what `bytes` says, or fails in that way. */
-async function read(answer, bytes: readonly string[], { isOffloaded = false, baseline = BASELINE } = {}) {
+async function read(answer, bytes: readonly string[], options = {}) {
+  const { isOffloaded = false, baseline = BASELINE, hollow = [], third = answer } = options;
   const requests: string[] = [];
   const clientOf = (own: string) => ({
     walPlacement: async () => (requests.push('placement'), { isOffloaded }),
@@ -37,16 +39,20 @@ async function read(answer, bytes: readonly string[], { isOffloaded = false, bas
   const before = upTo(OLD_END).status;
   const context = {
     cluster: { safekeepers: new Map(ids.map((id, at) => [id, { client: clientOf(bytes[at]!) }])) },
-    record: { memberFacts: NO_MEMBER_FACTS, positions: { baseline, replicas: new Map(ids.map((id) => [id, before])) } },
+    record: {
+      memberFacts: { ...NO_MEMBER_FACTS, hollow },
+      positions: { baseline, replicas: new Map(ids.map((id) => [id, before])) },
+    },
     status: {},
     clock: { wallTimeMs: () => 2, monotonicMs: () => 2 },
   };
-  const observation = new Map(ids.map((id) => [id, { id, answer }]));
+  const observation = new Map(ids.map((id) => [id, { id, answer: id === 3n ? third : answer }]));
   const hashed = await withFingerprints(context as never, observation as never, new AbortController().signal);
   const kinds = [...hashed.values()].map(({ answer }) =>
     answer.kind === 'Status' ? relate(baseline, answer.status).kind : answer.kind,
   );
-  return { requests, kinds };
+  const logs = [...hashed.values()].flatMap(({ answer }) => answer.status ?? []);
+  return { requests, kinds, hasConflict: findConflict(baseline, logs, true, { wallTimeMs: 2 }) !== undefined };
 }
 
 const all = (value: string) => [value, value, value];
@@ -60,6 +66,7 @@ test('an offloaded timeline is not woken, and raises no alarm', async () => {
   expect(await read(upTo(NEW_END), all('second'), { isOffloaded: true })).toEqual({
     requests: all('placement'),
     kinds: all('Extension'),
+    hasConflict: false,
   });
 });
 
@@ -72,6 +79,14 @@ test.each([
   ['a safekeeper that does not hash its own WAL', ['first', 'first', 'Timeout'], ['Extension', 'Extension', 'Unknown']],
 ])('a timeline has grown, with %s', async (_what, bytes, kinds) => {
   expect((await read(upTo(NEW_END), bytes)).kinds).toEqual(kinds);
+});
+
+test.each([
+  ['it was seen hollow', { hollow: [1n] }],
+  ['the newest WAL has not reached the third replica', { third: upTo(NEW_END - 100) }],
+])('damage on one replica is no second history, even if %s', async (_what, options) => {
+  expect((await read(upTo(NEW_END), ['zeros', 'first', 'first'], options)).hasConflict).toBe(false);
+  expect((await read(upTo(NEW_END), ['second', 'second', 'first'], options)).hasConflict).toBe(true);
 });
 
 test('remote storage that hangs, or that has a replaced history, raises no alarm', async () => {

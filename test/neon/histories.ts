@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
 import { LAST_COPY_HISTORIES } from './last-copy.ts';
 import { LOAD_HISTORIES } from './loads.ts';
-import { ask, seconds, sleep, until, within } from './machine.ts';
+import { ask, say, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import { ONE_NODE_HISTORIES } from './one-node.ts';
 import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
@@ -70,6 +70,34 @@ export const HISTORIES: Readonly<Record<string, History>> = {
         if (site.kubernetes) site.measure('seconds to 3/3', seconds() - lostAtS);
         site.check(await main.commits(), 'commits hang');
         site.measure('seconds of paused commits', main.pauseSince(lostAtS));
+      }
+    },
+  },
+
+  // The safekeeper goes on from the commit in its control file. The compute sends the later WAL again, and the earlier WAL reads as zeros.
+  'each safekeeper in turn loses its WAL files under a writing compute': {
+    isQuick: true,
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      const kubernetes = site.kubernetes!;
+      await kubernetes.editCluster({ inventory: { verifyInterval: '10s' } });
+      for (const id of IDS) {
+        const safekeeper = site.safekeeper(id);
+        const [directory, starts] = [join(safekeeper.disk, neon.tenant, main.timeline), safekeeper.starts];
+        const read = async () => (await kubernetes.timelineObject(main.timeline)).status;
+        await ask(`${urlOf(id)}${main.path}/checkpoint`, 'POST');
+        await sleep(5);
+        await safekeeper.restartContainer(() => {
+          for (const name of readdirSync(directory)) if (name.startsWith('0')) rmSync(join(directory, name));
+        });
+        say(`safekeeper ${id} has lost its WAL files`);
+        await until('a repair', async () => {
+          const { state, message } = await read();
+          if (state === 'QuorumLost') throw new Error(`damage passes for a lost quorum: ${message}`);
+          return safekeeper.starts > starts;
+        });
+        await site.untilWhole();
       }
     },
   },

@@ -61,6 +61,7 @@ export class Safekeeper {
   private isCut = false;
   private bytesPerSecond: number | undefined;
   private isWanted = false;
+  private beforeRestart: (() => void) | undefined;
   private running: Promise<void> | undefined;
 
   constructor(id: number, kubernetes: Kubernetes | undefined) {
@@ -107,6 +108,11 @@ export class Safekeeper {
     if (snapshot === undefined) mkdirSync(this.disk);
     else await cp(snapshot, this.disk, { recursive: true });
     say(`safekeeper ${this.id} has ${snapshot === undefined ? 'lost its disk' : 'a volume from a snapshot'}`);
+  }
+
+  /** Only its container restarts, which runs no init container. `damage` is done while the safekeeper is down. */
+  async restartContainer(damage: () => void): Promise<void> {
+    await new Promise<void>((resolve) => (this.beforeRestart = () => resolve(damage())));
   }
 
   /** Of one moment, as a volume snapshot is. */
@@ -174,7 +180,7 @@ export class Safekeeper {
     };
     /** False when the pod has ended first. */
     const follow = async (child: ChildProcess, each?: () => Promise<unknown>) => {
-      for (; child.exitCode === null && (await readPod()); await sleep(POLL_S)) await each?.();
+      for (; child.exitCode === null && !this.beforeRestart && (await readPod()); await sleep(POLL_S)) await each?.();
       await kill(child);
       return child.exitCode === 0;
     };
@@ -199,13 +205,19 @@ export class Safekeeper {
         finishedAt: new Date().toISOString(),
       };
       await setStatus({ phase: 'Running', ...initStatus({ terminated }) });
-      let isReady = false;
-      this.process = start(name, this.command());
-      await follow(this.process, async () => {
-        isReady ||=
-          (await ask(`${urlOf(this.id)}/v1/status`)) &&
-          (await setStatus({ conditions: [{ type: 'Ready', status: 'True' }] }));
-      });
+      for (let restartCount = 0; ; restartCount++) {
+        let isReady = false;
+        this.process = start(name, this.command());
+        const container = { name: 'safekeeper', image: 'neon', imageID: '', ready: true, restartCount };
+        await follow(this.process, async () => {
+          isReady ||=
+            (await ask(`${urlOf(this.id)}/v1/status`)) &&
+            (await setStatus({ conditions: [{ type: 'Ready', status: 'True' }], containerStatuses: [container] }));
+        });
+        if (this.beforeRestart === undefined) break;
+        this.beforeRestart();
+        this.beforeRestart = undefined;
+      }
     }
     await kubernetes?.call(path, 'DELETE');
   }

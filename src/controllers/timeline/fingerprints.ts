@@ -112,14 +112,19 @@ async function findDamaged(
   all: readonly Holder[],
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
-  // Skip a hollow replica. The operator does not trust it anyway, and the check is costly, because it reads up to two segments.
-  if (known.recorded.get(holder.id)?.isHollow === true) return [];
-  const damaged: Fingerprint[] = [];
-  for (const own of disputedWindows(known.baseline, holder, all)) {
+  const { baseline, recorded } = known;
+  // The check is costly, because it reads up to two segments. Once two histories are on record, a hollow replica that differs changes
+  // nothing. Before that, it must be checked: a safekeeper that has lost its last WAL file is hollow, and has zeros in place of that WAL.
+  const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
+  if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
+  const disputed = disputedWindows(baseline, holder, all);
+  // Damage in one range explains the other differences too. They cannot all be checked, because the newest range may not have reached the
+  // other replicas yet.
+  for (const own of disputed) {
     const verdict = await checkWindow(context, holder, own, signal);
-    if (verdict === 'Unknown' ? isOutvoted(known, holder, own, all) : verdict !== 'Sound') damaged.push(own);
+    if (verdict === 'Unknown' ? isOutvoted(known, holder, own, all) : verdict !== 'Sound') return disputed;
   }
-  return damaged;
+  return [];
 }
 
 /**
@@ -133,15 +138,16 @@ async function checkWindow(
   signal: AbortSignal,
 ): Promise<RecordVerdict> {
   const client = cluster.safekeepers.get(id)?.client;
-  // A range that ends after the replica's commit position cannot be checked, because the safekeeper's WAL port sends only committed WAL.
-  if (client === undefined || status.commitLsn < window.lsn) return 'Unknown';
+  if (client === undefined) return 'Unknown';
+  // The safekeeper's WAL port sends only committed WAL, so the end of the range may remain unchecked.
+  const endLsn = minLsn(window.lsn, status.commitLsn);
   const size = status.walSegmentSize;
   let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);
-  while (from < window.lsn) {
-    const until = minLsn(window.lsn, segmentEnd(from, size));
+  while (from < endLsn) {
+    const until = minLsn(endLsn, segmentEnd(from, size));
     const verdict = await checkMemberRecords({ client, status }, timeline, { from, until }, clock, signal);
     if (verdict !== 'Sound') return verdict;
     from = until;
   }
-  return 'Sound';
+  return endLsn < window.lsn ? 'Unknown' : 'Sound';
 }
