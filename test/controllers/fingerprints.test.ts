@@ -6,6 +6,7 @@ import { continuityOf } from '../../src/domain/fingerprint.ts';
 import { relate } from '../../src/domain/history/history.ts';
 import { findConflict } from '../../src/domain/replicas/conflict.ts';
 import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
+import { SILENT } from '../support/domain/observations.ts';
 import { changed, recordOf, written } from '../support/domain/rescues.ts';
 
 const MIB = 2 ** 20;
@@ -29,8 +30,10 @@ async function read(answer, bytes: readonly string[], options = {}) {
   const clientOf = (own: string) => ({
     walPlacement: async () => (requests.push('placement'), { isOffloaded }),
     walServiceView: async () => undefined,
-    async walDigest() {
+    async walDigest(_timeline, { from, until }) {
       requests.push('digest');
+      if (own === 'LostFile' && until - from < 100n)
+        return { kind: 'Read', sha256: sha256('\0'.repeat(Number(until - from))) };
       if (own === 'Timeout') throw new Failure('DeadlineExceeded', 'it took too long');
       return own === 'Unreadable' ? { kind: own } : { kind: 'Read', sha256: sha256(own) };
     },
@@ -83,10 +86,15 @@ test.each([
 
 test.each([
   ['it was seen hollow', { hollow: [1n] }],
-  ['the newest WAL has not reached the third replica', { third: upTo(NEW_END - 100) }],
-])('damage on one replica is no second history, even if %s', async (_what, options) => {
-  expect((await read(upTo(NEW_END), ['zeros', 'first', 'first'], options)).hasConflict).toBe(false);
-  expect((await read(upTo(NEW_END), ['second', 'second', 'first'], options)).hasConflict).toBe(true);
+  ['the third replica does not respond', { third: SILENT }],
+])('a lost WAL file is no second history, but other bytes are, if %s', async (_what, options) => {
+  expect((await read(upTo(NEW_END), ['LostFile', 'first', 'first'], options)).hasConflict).toBe(false);
+  expect((await read(upTo(NEW_END), ['second', 'first', 'first'], options)).hasConflict).toBe(true);
+});
+
+test('damage on one replica is no second history while the newest WAL has not reached the third', async () => {
+  const options = { third: upTo(NEW_END - 100) };
+  expect((await read(upTo(NEW_END), ['second', 'first', 'first'], options)).hasConflict).toBe(false);
 });
 
 test('remote storage that hangs, or that has a replaced history, raises no alarm', async () => {

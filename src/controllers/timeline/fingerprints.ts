@@ -1,22 +1,12 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { DIGEST_HEX_DIGITS, type Fingerprint, type WalWindow } from '../../domain/fingerprint.ts';
-import {
-  disputedWindows,
-  hasWindow,
-  type Holder,
-  isOutvoted,
-  type Remembered,
-  windowsToRead,
-} from '../../domain/history/windows.ts';
-import { maxLsn, minLsn } from '../../domain/lsn.ts';
+import { hasWindow, type Holder, type Remembered, windowsToRead } from '../../domain/history/windows.ts';
 import { type Answer, answersOf, type Observation } from '../../domain/observation.ts';
 import { recall } from '../../domain/replicas/timeline-facts.ts';
 import { awaitedCommits, isUnderWay } from '../../domain/rescue/rescue.ts';
-import { keeps, type RecordVerdict } from '../../recovery/compare-wal.ts';
-import { checkMemberRecords } from '../../recovery/member-records.ts';
-import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
-import { segmentNumber, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
+import { keeps } from '../../recovery/compare-wal.ts';
+import { findDamaged } from './fingerprint-damage.ts';
 import type { ReconcileContext } from './steps.ts';
 
 // Has the safekeepers hash parts of their WAL, to tell histories apart ("The fingerprint" in
@@ -99,55 +89,4 @@ async function readFingerprints(
     return [{ fromLsn, lsn, digest, readAtMs: clock.wallTimeMs() }];
   };
   return (await Promise.all(readable.map(read))).flat();
-}
-
-/**
- * The fingerprints of this replica that differ from the expected ones only because the replica's WAL is damaged. Such a difference does not
- * mean that the replica has another history. The damage itself is reported by the periodic comparison in scrub.ts.
- */
-async function findDamaged(
-  context: ReconcileContext,
-  known: Remembered,
-  holder: Holder,
-  all: readonly Holder[],
-  signal: AbortSignal,
-): Promise<Fingerprint[]> {
-  const { baseline, recorded } = known;
-  // The check is costly, because it reads up to two segments. Once two histories are on record, a hollow replica that differs changes
-  // nothing. Before that, it must be checked: a safekeeper that has lost its last WAL file is hollow, and has zeros in place of that WAL.
-  const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
-  if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
-  const disputed = disputedWindows(baseline, holder, all);
-  // Damage in one range explains the other differences too. They cannot all be checked, because the newest range may not have reached the
-  // other replicas yet.
-  for (const own of disputed) {
-    const verdict = await checkWindow(context, holder, own, signal);
-    if (verdict === 'Unknown' ? isOutvoted(known, holder, own, all) : verdict !== 'Sound') return disputed;
-  }
-  return [];
-}
-
-/**
- * Verifies the checksums of the WAL records in a fingerprint's range. Reading begins at the start of the segment, because only from there
- * can the beginnings of the records be found.
- */
-async function checkWindow(
-  { cluster, timeline, clock }: ReconcileContext,
-  { id, status }: Holder,
-  window: WalWindow,
-  signal: AbortSignal,
-): Promise<RecordVerdict> {
-  const client = cluster.safekeepers.get(id)?.client;
-  if (client === undefined) return 'Unknown';
-  // The safekeeper's WAL port sends only committed WAL, so the end of the range may remain unchecked.
-  const endLsn = minLsn(window.lsn, status.commitLsn);
-  const size = status.walSegmentSize;
-  let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);
-  while (from < endLsn) {
-    const until = minLsn(endLsn, segmentEnd(from, size));
-    const verdict = await checkMemberRecords({ client, status }, timeline, { from, until }, clock, signal);
-    if (verdict !== 'Sound') return verdict;
-    from = until;
-  }
-  return endLsn < window.lsn ? 'Unknown' : 'Sound';
 }

@@ -54,7 +54,8 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   // A replica that was unreachable may have commits of another history. The baseline's fingerprint does not reveal them if the replica ends
   // before the fingerprint's range. So also hash the WAL just before that replica's own last commit.
   const strangers = holders.filter(
-    (each) => isRescued || (committedEnd(each.status) < endLsn && !wasSoundInTerm(known, each)),
+    (each) =>
+      isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
   );
   const ends = new Set([...(isDue ? [sharedLsn] : []), ...strangers.map(({ status }) => committedEnd(status))]);
   const own = baseline?.fingerprint;
@@ -111,18 +112,12 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
 }
 
 /**
- * Whether the replica's stored position has commits of the term that wrote the WAL at `position`. For a replica that went back, the stored
- * position is the one from before it went back.
+ * Whether, at the operator's last read, the replica was not hollow and already had commits of the term that wrote the WAL at `position`.
  */
 function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
   const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];
-  if (before === undefined || writer === undefined) return false;
+  if (before === undefined || before.isHollow === true || writer === undefined) return false;
   return before.lastLogTerm >= writer.term && (before.commitLsn ?? INVALID_LSN) > writer.lsn;
-}
-
-/** Whether the replica is not hollow, and at the operator's last read already had commits of the term that wrote its last commit. */
-function wasSoundInTerm(known: Remembered, holder: Holder): boolean {
-  return known.recorded.get(holder.id)?.isHollow !== true && wasReadInTerm(known, holder, committedEnd(holder.status));
 }
 
 function writerOf({ termHistory = [] }: ReplicaStatus, position: Lsn) {

@@ -56,3 +56,9 @@ export function byteOfDigest(digest: WalDigest): number | undefined {
   const values = Array.from({ length: 256 }, (_, value) => value);
   return values.find((value) => createHash('sha256').update(Uint8Array.of(value)).digest('hex') === digest.sha256);
 }
+
+/** Whether the digest is that of a short range which has only zeros. */
+export function isOfZeros(digest: WalDigest, { from, until }: WalRange): boolean {
+  const zeros = new Uint8Array(Number(until - from));
+  return digest.kind === 'Read' && digest.sha256 === createHash('sha256').update(zeros).digest('hex');
+}

@@ -1,0 +1,97 @@
+import { Failure } from '../../base/failure.ts';
+import { limits } from '../../base/limits.ts';
+import type { Fingerprint, WalWindow } from '../../domain/fingerprint.ts';
+import { PAGE_HEADER_BYTES_MAX } from '../../domain/history/history.ts';
+import { disputedWindows, type Holder, isOutvoted, type Remembered } from '../../domain/history/windows.ts';
+import { INVALID_LSN, lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
+import type { RecordVerdict } from '../../recovery/compare-wal.ts';
+import { checkMemberRecords } from '../../recovery/member-records.ts';
+import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
+import { isOfZeros } from '../../safekeeper/http-api/wal-digest.ts';
+import { segmentNumber, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
+import type { ReconcileContext } from './steps.ts';
+
+// Tells whether a replica's fingerprint differs because its WAL is damaged, or because it has another history.
+
+/** Reaches the length field of the first WAL record, even where a timeline begins before a page header that nobody has written. */
+const FILE_START_BYTES = PAGE_HEADER_BYTES_MAX + 8n;
+
+/**
+ * The fingerprints of this replica that differ from the expected ones only because the replica's WAL is damaged. Such a difference does not
+ * mean that the replica has another history. The damage itself is reported by the periodic comparison in scrub.ts.
+ */
+export async function findDamaged(
+  context: ReconcileContext,
+  known: Remembered,
+  holder: Holder,
+  all: readonly Holder[],
+  signal: AbortSignal,
+): Promise<Fingerprint[]> {
+  const { baseline, recorded } = known;
+  // The check is costly, because it reads up to two segments. Once two histories are on record, a hollow replica that differs changes
+  // nothing. Before that, it must be checked: a safekeeper that has lost its last WAL file is hollow, and has zeros in place of that WAL.
+  const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
+  if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
+  const disputed = disputedWindows(baseline, holder, all);
+  // Damage in one range explains the other differences too. They cannot all be checked, because the newest range may not have reached the
+  // other replicas yet.
+  for (const own of disputed) {
+    const verdict = await checkWindow(context, holder, own, signal);
+    if (verdict === 'Sound') continue;
+    if (verdict === 'Damaged' || isOutvoted(known, holder, own, all)) return disputed;
+    if (await hasZeroedFile(context, holder, own, signal)) return disputed;
+  }
+  return [];
+}
+
+/**
+ * Whether a segment of the range begins with zeros, as valid WAL never does. That shows a file which the safekeeper has lost and created
+ * again. Unlike the checksums, it can be read without the WAL port, and without a third replica to compare with.
+ */
+async function hasZeroedFile(
+  { cluster, timeline }: ReconcileContext,
+  { id, status }: Holder,
+  window: WalWindow,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const client = cluster.safekeepers.get(id)?.client;
+  const size = status.walSegmentSize;
+  const startLsn = maxLsn(status.timelineStartLsn, status.termHistory?.[0]?.lsn ?? INVALID_LSN);
+  for (const segment of new Set([window.fromLsn, lsn(window.lsn - 1n)].map((at) => segmentNumber(at, size)))) {
+    const from = maxLsn(segmentStart(segment, size), startLsn);
+    const range = { from, until: lsn(from + FILE_START_BYTES) };
+    if (range.until > window.lsn) continue;
+    const answer = await client
+      ?.walDigest(timeline, range, limits.fingerprintTimeoutMs, signal)
+      .catch((error: unknown) => {
+        if (signal.aborted || !(error instanceof Failure)) throw error;
+      });
+    if (answer !== undefined && isOfZeros(answer, range)) return true;
+  }
+  return false;
+}
+
+/**
+ * Verifies the checksums of the WAL records in a fingerprint's range. Reading begins at the start of the segment, because only from there
+ * can the beginnings of the records be found.
+ */
+async function checkWindow(
+  { cluster, timeline, clock }: ReconcileContext,
+  { id, status }: Holder,
+  window: WalWindow,
+  signal: AbortSignal,
+): Promise<RecordVerdict> {
+  const client = cluster.safekeepers.get(id)?.client;
+  if (client === undefined) return 'Unknown';
+  // The safekeeper's WAL port sends only committed WAL, so the end of the range may remain unchecked.
+  const endLsn = minLsn(window.lsn, status.commitLsn);
+  const size = status.walSegmentSize;
+  let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);
+  while (from < endLsn) {
+    const until = minLsn(endLsn, segmentEnd(from, size));
+    const verdict = await checkMemberRecords({ client, status }, timeline, { from, until }, clock, signal);
+    if (verdict !== 'Sound') return verdict;
+    from = until;
+  }
+  return endLsn < window.lsn ? 'Unknown' : 'Sound';
+}
