@@ -33,7 +33,7 @@ async function read(answer, bytes: readonly string[], options = {}) {
     async walDigest(_timeline, { from, until }) {
       requests.push('digest');
       if (own === 'LostFile' && until - from < 100n)
-        return { kind: 'Read', sha256: sha256('\0'.repeat(Number(until - from))) };
+        return { kind: 'Read', sha256: sha256('\0'.repeat(Number(until) - Number(from))) };
       if (own === 'Timeout') throw new Failure('DeadlineExceeded', 'it took too long');
       return own === 'Unreadable' ? { kind: own } : { kind: 'Read', sha256: sha256(own) };
     },

@@ -140,8 +140,8 @@ export class Migrations {
   }
 
   /**
-   * Gives the timeline's turn to the next one in the queue, because its request must not be sent now; `objection` says why. The timeline's
-   * next reconcile decides again.
+   * Postpones this timeline's migration, and lets the next timeline in the queue go first. `objection` says why the migration must not
+   * begin now. This timeline's next reconcile decides again.
    */
   postpone(key: ObjectKey, objection: string): void {
     this.objections.set(key, objection);

@@ -27,8 +27,8 @@ export interface Baseline extends History {
    */
   readonly commitLsn: Lsn;
   /**
-   * The members' generation, the last time that all of them had the timeline. 0 without generations, or if it is not
-   * known.
+   * The membership generation that the replicas had when the operator last saw the timeline on all its members. 0 without generations, or
+   * if it is not known.
    */
   readonly generation: Generation;
   /** Wall time at which `endLsn` was last read as the furthest commit; 0 when that is not known. */
@@ -52,8 +52,8 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * The LSN at which a person last chose the history. Any other history that diverges at or before this LSN is given
-   * up.
+   * The LSN at which two histories diverged, the last time that a person's rescue kept one of them. That person has given up every other
+   * history that diverges at or before this LSN.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**

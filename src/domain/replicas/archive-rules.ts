@@ -14,7 +14,7 @@ export interface ArchivedReplica extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The witness with the most advanced log, at the last read before the archive is installed. */
+/** The witness with the most advanced log, as last read before the command `install` puts a snapshot archive on a disk. */
 export interface ComparedDonor extends LogEnd {
   readonly id: SafekeeperId;
   readonly termHistory: TermHistory;

@@ -234,8 +234,8 @@ export class PodDirectory {
     // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. With a different id, that pod
     // runs another safekeeper. With the same id, `refresh` already reports the conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // If a listed pod has the old address but has not reported an id, that pod may be the safekeeper's old pod. Assume so only if the old
-    // pod's UID is unknown.
+    // A pod without a known id may have the safekeeper's last address. Assume that this pod is still the safekeeper's, unless the UID of
+    // the safekeeper's last pod is known.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();
