@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { SPARE_SUFFIX, TAIL_SUFFIX } from '../../src/restore/quarantine.ts';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import { borrowedBy } from '../../src/domain/rescue/seed.ts';
 import { stringifyLosslessJson } from '../../src/http/json.ts';
@@ -121,7 +122,11 @@ async function rollBack(site: Site): Promise<void> {
 
 const isRefused = async ({ kubernetes }: Site, ...args: string[]) =>
   kubernetes === undefined || (await kubernetes.command(...args).catch(() => true));
-const quarantined = (site: Site, id: number) => readdirSync(join(site.safekeeper(id).disk, 'quarantine')).length;
+/** Counts whole replicas. `restore` may also have copied the end of a replica's WAL there. */
+function quarantined(site: Site, id: number): number {
+  const isTail = (name: string) => name.endsWith(TAIL_SUFFIX) || name.endsWith(SPARE_SUFFIX);
+  return readdirSync(join(site.safekeeper(id).disk, 'quarantine')).filter((name) => !isTail(name)).length;
+}
 
 const RESCUES: Readonly<Record<string, History>> = {
   'all disks are lost: a compute and remote storage have more than the pageserver': { isQuick: true, play: rescueAll },
