@@ -1157,6 +1157,11 @@ spec:
                     isReplayed:
                       description: True once the pageserver has read all usable WAL in remote storage, or there was none.
                       type: boolean
+                    isUnproven:
+                      description: True in a plan that keeps the WAL of survivor or source, although the operator could not find the
+                        pageserver's last commit in that WAL. Only terms and LSNs then say that the replica and the
+                        pageserver have the same history.
+                      type: boolean
                     keepLsn:
                       description: Your decision to rescue is valid only if the WAL up to this LSN can be kept. If less is left, the rescue is
                         abandoned and needs a new decision.

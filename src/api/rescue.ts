@@ -136,6 +136,12 @@ export const rescueSchema = z
           'replicas idle shortly before the loss, and that the pageserver has not restarted since and has no later WAL.',
       )
       .optional(),
+    isUnproven: flag()
+      .describe(
+        "True in a plan that keeps the WAL of survivor or source, although the operator could not find the pageserver's " +
+          'last commit in that WAL. Only terms and LSNs then say that the replica and the pageserver have the same history.',
+      )
+      .optional(),
     restarts: ids().describe('Members whose pods the rescue will restart.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(

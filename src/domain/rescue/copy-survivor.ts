@@ -4,6 +4,7 @@ import type { ReplicaStatus } from '../observation.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { forkBetween, type Log, relate } from '../history/history.ts';
+import { differsFromPageserver } from '../history/ingested.ts';
 import { isUnheard, isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { branchesBeyond } from './branches.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
@@ -136,6 +137,7 @@ function remove({ managed }: RescueInput, { id }: Replica): RescueStep {
   return managed.includes(id) ? { kind: 'Restart', id, seed: undefined } : { kind: 'MoveAway', id };
 }
 
+/** The plan's survivor, unless a comparison that had no result when the plan was made has since shown it to differ from the pageserver. */
 function survivorOf({ replicas }: RescueInput, { survivor }: SurvivorRescue): Replica | undefined {
-  return replicas.find(({ id }) => id === survivor);
+  return replicas.find(({ id, status }) => id === survivor && (status === undefined || !differsFromPageserver(status)));
 }

@@ -64,7 +64,7 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     isFromBeforeLoss(scene, status) &&
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
-    reachesPageserver(status, position);
+    mayBeRead(status, position);
   // If a replica is ahead of the pageserver, make the pageserver read that replica before any relay is created. A relay on the replica's
   // own member would replace the replica and its WAL. A relay on another member would form a majority with the replica, and the two could
   // elect a compute.
@@ -93,12 +93,17 @@ function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn:
     const keepLsn = soundEnd(baseline, status);
     const elected = status.termHistory?.at(-1);
     const isElectedAtEnd = elected?.lsn === keepLsn && elected.term > baseline.term && status.commitLsn <= keepLsn;
-    const isUsable = managed.includes(id) && reachesPageserver(status, position) && !differsFromPageserver(status);
+    const isUsable = managed.includes(id) && mayBeRead(status, position);
     return isElectedAtEnd && isUsable && keepLsn > fedLsn ? { source: id, keepLsn } : [];
   });
   return source === undefined
     ? undefined
     : enter(input, rescue, { phase: 'Feeding', isReplayed: rescue.isReplayed, ...source });
+}
+
+/** Whether the pageserver can go on with the replica's WAL: there is no gap before it, and it is not known to be of another history. */
+function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean {
+  return reachesPageserver(status, position) && !differsFromPageserver(status);
 }
 
 export function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {

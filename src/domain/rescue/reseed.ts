@@ -1,6 +1,7 @@
 import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
 import { soundEnd } from '../history/history.ts';
+import { differsFromPageserver } from '../history/ingested.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
@@ -225,9 +226,12 @@ function feedFromSource(scene: Scene<Upload>): RescueStep {
     : enter(input, rescue, { phase: 'Feeding', source: source.id, isReplayed: hasReplayed(rescue) });
 }
 
-/** The plan's source replica, as long as it has all WAL up to `keepLsn`. */
+/** The plan's source replica, as long as it has all WAL up to `keepLsn`, and is not known to differ from the pageserver. */
 function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
-  return replicas.find(({ id, status }) => id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn);
+  return replicas.find(
+    ({ id, status }) =>
+      id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn && !differsFromPageserver(status),
+  );
 }
 
 /**

@@ -85,6 +85,18 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined, commit
   return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
 }
 
+/**
+ * Whether the chosen replica could not be compared with the pageserver, so that only terms and LSNs say that both have one history. Such a
+ * replica is used all the same, because the comparison often fails during a bulk load, and the replica may have the last copy of commits.
+ */
+export function isUnproven(
+  { replicas, pageserver }: Evidence,
+  { survivor, source }: Pick<ReturnType<typeof chooseSource>, 'survivor' | 'source'>,
+): boolean {
+  const chosen = replicas.find(({ id }) => id === (survivor ?? source));
+  return chosen !== undefined && pageserver.kind === 'Position' && chosen.status?.sharedCommit?.continuity !== 'Yes';
+}
+
 /** Whether a rescue has to go on without this member, because the rescue can neither read nor replace the member's replica. */
 export function isAbsent(replica: Replica): boolean {
   return isUnheard(replica) || replica.state === 'Corrupt';

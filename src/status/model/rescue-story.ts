@@ -164,6 +164,8 @@ function whatIsUnknown(entry: RescueEntry) {
     walLostBytes > 0 &&
       (entry.restarts ?? []).length > 0 &&
       'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods',
+    entry.isUnproven === true &&
+      "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
       'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',

@@ -5,6 +5,7 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-memory.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { baselineAfter } from '../../../src/domain/rescue/rescued-baseline.ts';
+import { isUnproven } from '../../../src/domain/rescue/source.ts';
 import { beginRescue } from '../../../src/domain/rescue/transitions.ts';
 import { LOST, NOW_MS, observe, SILENT, WALL_MS } from '../../support/domain/observations.ts';
 import {
@@ -286,4 +287,50 @@ describe('a compute that is elected on the seeds', () => {
 test('a rescue with seeds takes no step while the storage controller names other members', () => {
   expect(stepAt(ALL_LOST, {})?.kind).not.toBe('Refuse');
   expect(stepAt(ALL_LOST, {}, { movedTo: [1n, 2n, 4n] })).toEqual({ kind: 'Refuse', refusal: 'ConfigurationUnknown' });
+});
+
+describe("a replica that fits the baseline, and is compared with the pageserver's last commit", () => {
+  const baseline = recordOf(written(5_000, [3, 100]));
+  const compared = (continuity: string) => ({
+    1: changed(written(2_000, [3, 100]), {
+      commitLsn: 900n,
+      sharedCommit: { continuity, lsn: 900n, askedLsn: 1_000n },
+    }),
+    2: SEALED,
+    3: SEALED,
+  });
+  const abandoned = { rescue: { phase: 'Abandoned' } };
+
+  test('is not read if it turns up during the rescue, and differs', () => {
+    const step = (continuity: string) => stepAt(compared(continuity), { phase: 'Seeding', term: 3n }, { baseline });
+    expect(step('Yes')).toMatchObject({ rescue: { phase: 'Feeding', source: 1n, keepLsn: 2_000n } });
+    expect(step('No')).toMatchObject(abandoned);
+  });
+
+  test('is no longer the source once it is known to differ', () => {
+    const step = (continuity: string, phase: string) =>
+      stepAt(compared(continuity), { phase, term: 3n, source: 1n, keepLsn: 2_000n }, { baseline });
+    expect(step('Unknown', 'Feeding')).toEqual({ kind: 'SetCommit', id: 1n, lsn: 2_000n });
+    expect(step('No', 'Feeding')).toMatchObject({ rescue: { phase: 'Uploading' } });
+    expect(step('No', 'Uploading')).toMatchObject(abandoned);
+  });
+
+  test.each(['Uploading', 'Copying'])('is no longer the survivor once it is known to differ (%s)', (phase) => {
+    const step = (continuity: string) => {
+      const { input, plan } = situation(compared('Unknown'));
+      return nextRescueStep(situation(compared(continuity)).input, { ...beginRescue(input, plan), phase });
+    };
+    expect(step('Unknown')).not.toMatchObject(abandoned);
+    expect(step('No')).toMatchObject(abandoned);
+  });
+
+  test('is in the plan unless it differs, and is called unproven unless it has that commit', () => {
+    const planned = (continuity: string) => {
+      const { input, plan } = situation(compared(continuity), { baseline });
+      return [plan.survivor ?? plan.source, isUnproven(input, plan)];
+    };
+    expect(planned('Yes')).toEqual([1n, false]);
+    expect(planned('Unknown')).toEqual([1n, true]);
+    expect(planned('No')).toEqual([undefined, false]);
+  });
 });

@@ -28,6 +28,11 @@ test('no plan rules out later commits, whatever a survivor says of its compute',
   expect(told({ wasAtRest: true })['Unknown']).toMatch(/^[^;]*commits in the last moments[^;]*$/);
 });
 
+test('a plan says when its replica could not be compared with the pageserver', () => {
+  expect(told({ survivor: 1, isUnproven: true })['Unknown']).toContain('no commit could be compared');
+  expect(told({ survivor: 1 })['Unknown']).not.toContain('compared');
+});
+
 test('a pageserver that has restarted since the last read may have forgotten commits', () => {
   expect(told({ times: RESTARTED })).toMatchObject({
     Lost: expect.stringMatching(/^perhaps .* restarted at 02:23:00 UTC$/),

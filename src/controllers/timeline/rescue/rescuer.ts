@@ -13,6 +13,7 @@ import {
 } from '../../../domain/rescue/rescue-plan.ts';
 import { isGivenUp, nextRescueStep, skipUpload } from '../../../domain/rescue/rescue-step.ts';
 import { isUnderWay, mayCancel, type Rescue, shownPhaseOf } from '../../../domain/rescue/rescue.ts';
+import { isUnproven } from '../../../domain/rescue/source.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { beginRescue } from '../../../domain/rescue/transitions.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
@@ -241,6 +242,7 @@ function entryOf(
     phase: 'Planned',
     times,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
+    isUnproven: isUnproven(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:
