@@ -130,7 +130,9 @@ function advise(plan: Plan): Omit<RecoveryAdvice, 'replicas'> {
     }
     case 'Inspect':
     case 'Propose':
-      throw new AssertionError('all evidence is given, and nobody is asked to approve');
+      throw new AssertionError(
+        'planRecovery has asked for a disk check or an approval, although its input needs neither',
+      );
     default:
       return assertNever(plan);
   }

@@ -82,7 +82,7 @@ function withQueryMark(text: string): string {
 
 function useS3Api({ host, pathname }: URL): Failure {
   const message =
-    'Google Cloud Storage (gs://, or a table without bucket_region) is reached through its S3 API. Put an HMAC key ' +
+    'Google Cloud Storage (gs://, or a TOML setting without bucket_region) is reached through its S3 API. Put an HMAC key ' +
     '(gcloud storage hmac create) into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and write ' +
     `'s3://${host}${pathname}?region=auto&endpoint=https://storage.googleapis.com'`;
   return new Failure('InvalidRemoteStorage', message, { retry: 'never' });

@@ -86,7 +86,7 @@ function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Parti
   if (foreignTerm !== undefined)
     return 'rescued. The compute has written another history, which the rescued timeline lacks: save its new rows with pg_dump, then restart it.';
   if (compute === 'Started')
-    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'If it has been running since before the loss, it resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If it does not commit, save its rows with pg_dump, then restart it.`;
+    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'A compute that has been running since before the loss resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it.`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart computes that hang at startup.';
   return 'rescued. Restart computes that hang at startup. Do not restart a compute that still runs: it continues on the new replicas when it reaches the safekeepers.';
 }

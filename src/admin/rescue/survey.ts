@@ -219,7 +219,7 @@ function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster
   const notes: Note[] = [];
   if (status?.observedGeneration !== metadata.generation)
     notes.push({
-      problem: `The operator has not read cluster ${metadata.name}. Is it running?`,
+      problem: `The operator has not read cluster ${metadata.name}. Is the operator running?`,
       command: commandOf({ kind: 'ListOperators' }, session),
     });
   for (const { id, pod } of waiting) {

@@ -27,7 +27,7 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   // replicas could elect a compute that lacks part of that history.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
-    return 'it lacks WAL of the history that a rescue keeps';
+    return 'it lacks some of the WAL that a rescue has chosen to keep';
   // If one history has replaced another, ignore the member's stored commit position, which belongs to the old history.
   const hasLost =
     baseline.replacedBytes === undefined &&
