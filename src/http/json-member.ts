@@ -23,7 +23,7 @@ class MemberScanner {
   private readonly name: Buffer;
   private depth = 0;
   private readonly strings = new StringSkipper();
-  private place: 'Before' | 'Inside' | 'Behind' = 'Before';
+  private place: 'Before' | 'Inside' | 'After' = 'Before';
   /** Bytes of the last text directly in the object that equal the name, or -1 when one differs. */
   private matched = 0;
   private hasEnded = false;
@@ -34,7 +34,7 @@ class MemberScanner {
 
   /** Whether the object has been closed, and had the member. */
   get isWhole(): boolean {
-    return this.hasEnded && this.place === 'Behind';
+    return this.hasEnded && this.place === 'After';
   }
 
   /** Returns the part of the chunk that belongs to the member's value, if there is any. */
@@ -59,7 +59,7 @@ class MemberScanner {
         start = at + 1;
       } else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY || (byte === COMMA && this.depth === 1)) {
         if (this.depth === 1 && this.place === 'Inside') {
-          this.place = 'Behind';
+          this.place = 'After';
           end = at;
         }
         if (byte !== COMMA) this.close();

@@ -1,7 +1,7 @@
 import { limits } from '../base/limits.ts';
 import type { Lsn } from '../domain/lsn.ts';
 import { type VerifiedStretch, verifyWal, type WalBuffers, type WalStretch } from '../safekeeper/wal/verify-wal.ts';
-import { findRecordBehindEnd } from '../safekeeper/wal/wal-behind-end.ts';
+import { findRecordAfterEnd } from '../safekeeper/wal/wal-after-end.ts';
 import { requirePageMagic } from '../safekeeper/wal/wal-end.ts';
 import { type WalSource, walkWal } from '../safekeeper/wal/wal-walk.ts';
 
@@ -16,7 +16,7 @@ export interface CheckedStretch {
   /**
    * A whole WAL record after the end of the WAL, which was not written meanwhile; only for a stretch without a limit.
    */
-  readonly recordBehindEndLsn: Lsn | undefined;
+  readonly recordAfterEndLsn: Lsn | undefined;
 }
 
 /** Reads stretches in this thread or in others. Throws errors of reading. */
@@ -35,14 +35,14 @@ export async function checkStretch(
 ): Promise<CheckedStretch> {
   const bounds = { breakCountMax: limits.inspectBreaksMax, oddityCountMax: limits.inspectOdditiesMax };
   const verified = await verifyWal(source, stretch, buffers, bounds, signal);
-  if (stretch.limitLsn !== undefined) return { verified, recordBehindEndLsn: undefined };
+  if (stretch.limitLsn !== undefined) return { verified, recordAfterEndLsn: undefined };
   const { walSegmentSize, pgVersion } = stretch;
   const { endLsn } = verified;
   const [buffer] = buffers;
   const common = { source, walSegmentSize, magic: requirePageMagic(pgVersion), signal };
-  const recordBehindEndLsn = await findRecordBehindEnd({ ...common, endLsn, buffer });
-  if (recordBehindEndLsn === undefined) return { verified, recordBehindEndLsn };
+  const recordAfterEndLsn = await findRecordAfterEnd({ ...common, endLsn, buffer });
+  if (recordAfterEndLsn === undefined) return { verified, recordAfterEndLsn };
   // A safekeeper may have written both that record and the one at the end since the end was read.
-  const next = await walkWal({ ...common, startLsn: endLsn, limitLsn: recordBehindEndLsn, buffers: [buffer] });
-  return { verified, recordBehindEndLsn: next.endLsn > endLsn ? undefined : recordBehindEndLsn };
+  const next = await walkWal({ ...common, startLsn: endLsn, limitLsn: recordAfterEndLsn, buffers: [buffer] });
+  return { verified, recordAfterEndLsn: next.endLsn > endLsn ? undefined : recordAfterEndLsn };
 }

@@ -58,7 +58,7 @@ export function judgeStretches(
   const findings: TimelineFinding[] = [];
   const seen = new Set<Lsn>();
   let before: Passed | undefined;
-  for (const [index, { verified, recordBehindEndLsn }] of checked.entries()) {
+  for (const [index, { verified, recordAfterEndLsn }] of checked.entries()) {
     const stretch = stretches[index];
     if (stretch === undefined) break;
     const whole = before?.isWhole === true ? before : undefined;
@@ -76,8 +76,8 @@ export function judgeStretches(
     for (const oddity of verified.oddities) findings.push({ kind: 'WalOdd', oddity });
     const hidden = verified.oddityCount - verified.oddities.length;
     if (hidden > 0) findings.push({ kind: 'MoreFindings', count: hidden, problemCount: hidden });
-    if (recordBehindEndLsn !== undefined) {
-      findings.push({ kind: 'WalBehindEnd', endLsn: verified.endLsn, recordLsn: recordBehindEndLsn });
+    if (recordAfterEndLsn !== undefined) {
+      findings.push({ kind: 'WalBehindEnd', endLsn: verified.endLsn, recordLsn: recordAfterEndLsn });
     }
     before = passed(stretch, verified, whole);
   }

@@ -15,7 +15,7 @@ import {
   decodeControlFile,
 } from '../safekeeper/control-file/control-file-codec.ts';
 import { findTimelineEnd, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
-import { reachOfTornRecord } from '../safekeeper/wal/wal-behind-end.ts';
+import { reachOfTornRecord } from '../safekeeper/wal/wal-after-end.ts';
 import { walPageMagic } from '../safekeeper/wal/wal-page.ts';
 import { parseSegmentFileName, segmentCount, segmentNumber } from '../safekeeper/wal/wal-segment.ts';
 import type { StretchChecker } from './check-stretch.ts';

@@ -1,6 +1,6 @@
 import { type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
-import { isBehindEnd, mayBeOnlyUploaded, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
+import { isAfterEnd, mayBeOnlyUploaded, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
 import {
   isWholeSegment,
   type SegmentNumber,
@@ -41,8 +41,8 @@ export function judgeSegments(
   for (const run of runs) {
     const segments = describeSegments(run, walSegmentSize);
     if (isApart(run, runs, required)) findings.push({ kind: 'SegmentsApart', segments });
-    if (isBehindEnd(run, reachLsn, walSegmentSize)) {
-      findings.push({ kind: 'SegmentBehindEnd', segments: behind(run, reachLsn, walSegmentSize), endLsn });
+    if (isAfterEnd(run, reachLsn, walSegmentSize)) {
+      findings.push({ kind: 'SegmentBehindEnd', segments: partAfter(run, reachLsn, walSegmentSize), endLsn });
     }
   }
   const last = runs.at(-1)?.last;
@@ -73,7 +73,7 @@ function judgeFile(file: SegmentFile, before: SegmentFile | undefined, walSegmen
 }
 
 /** The part of a run after the segment of `reachLsn`. */
-function behind(run: SegmentRange, reachLsn: Lsn, walSegmentSize: number) {
+function partAfter(run: SegmentRange, reachLsn: Lsn, walSegmentSize: number) {
   const next = (segmentNumber(reachLsn, walSegmentSize) + 1n) as SegmentNumber;
   const first = reachLsn === 0n || next < run.first ? run.first : next;
   return describeSegments({ first, last: run.last }, walSegmentSize);

@@ -94,5 +94,5 @@ test('records that are written while the end is read are not behind it', async (
   const stretch = { ...server, startLsn, insideRecord: false, limitLsn: undefined };
   const checked = await checkStretch(source, stretch, allocateWalBuffers(), new AbortController().signal);
   expect(checked.verified.recordCount).toBe(200);
-  expect(checked.recordBehindEndLsn).toBeUndefined();
+  expect(checked.recordAfterEndLsn).toBeUndefined();
 });

@@ -239,7 +239,7 @@ test('the findings in a completely damaged stretch are bounded, and the unread p
   expect(new Set(verified.breaks.map(({ problem }) => problem))).toEqual(new Set(['PageMagic']));
   // One finding in each of three files.
   expect(verified.unreadLsn).toBe(BigInt(34 * MIB));
-  const findings = judgeStretches([stretch], [{ verified, recordBehindEndLsn: undefined }]);
+  const findings = judgeStretches([stretch], [{ verified, recordAfterEndLsn: undefined }]);
   expect(findings.filter(({ kind }) => kind === 'WalUnread')).toEqual([
     { kind: 'WalUnread', fromLsn: BigInt(34 * MIB), toLsn: limitLsn },
   ]);

@@ -2,8 +2,8 @@ import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 
 /**
- * Reads the little-endian format of safekeepers' state files: fixed-width integers, lists and strings behind a u64
- * count, options behind a u8, enum variants as u32. Every problem is a Failure `ControlFileInvalid` that names the
+ * Reads the little-endian format of safekeepers' state files: fixed-width integers, lists and strings after a u64
+ * count, options after a u8, enum variants as u32. Every problem is a Failure `ControlFileInvalid` that names the
  * field. Every length is checked against a bound and the remaining bytes before it is used.
  */
 export class BinaryReader {

@@ -64,7 +64,7 @@ export function mayBeOnlyUploaded(controlFile: ControlFile, segment: SegmentNumb
   return remoteConsistentLsn <= timelineStartLsn && segment < segmentNumber(backupLsn, server.walSegmentSize);
 }
 
-/** Whether a segment lies behind the end of the WAL. Only the one at the end may exist already, still empty. */
-export function isBehindEnd(range: SegmentRange, endLsn: Lsn, walSegmentSize: number): boolean {
+/** Whether a segment lies after the end of the WAL. Only the one at the end may exist already, still empty. */
+export function isAfterEnd(range: SegmentRange, endLsn: Lsn, walSegmentSize: number): boolean {
   return endLsn === INVALID_LSN || range.last > segmentNumber(endLsn, walSegmentSize);
 }

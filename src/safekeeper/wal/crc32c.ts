@@ -27,7 +27,7 @@ const ZERO_REGISTER = 0xffff_ffff;
  * Checks all records of a page with one native call, which is several times as fast as one checksum for each.
  *
  * A message that is followed by its own CRC register leaves the register at zero, and zeros keep it there. So a copy of
- * the page has a CRC of zero once each header is behind its body, where the checksum covers it, and the two inversions
+ * the page has a CRC of zero once each header is after its body, where the checksum covers it, and the two inversions
  * of CRC-32C are applied to the data.
  */
 export class PageChecksum {

@@ -14,7 +14,7 @@ export type WalOddity =
   | { readonly kind: 'PreviousRecord'; readonly lsn: Lsn; readonly statedLsn: Lsn; readonly expectedLsn: Lsn }
   /** A field of the page header at `lsn` has an impossible value. */
   | { readonly kind: 'PageHeader'; readonly lsn: Lsn; readonly field: string; readonly stated: string }
-  /** The unused bytes behind the record that ends at `lsn` are not zero. */
+  /** The unused bytes after the record that ends at `lsn` are not zero. */
   | { readonly kind: 'Padding'; readonly lsn: Lsn };
 
 /** Postgres has one more flag, for a record that was given up and overwritten. Safekeepers end the WAL there. */

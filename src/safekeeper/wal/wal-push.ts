@@ -4,7 +4,7 @@ import type { Lsn } from '../../domain/lsn.ts';
 import type { Term } from '../../domain/term.ts';
 import { type Messages, startCopy, u32, type WalConnection, withLength } from './wal-stream.ts';
 
-/** WAL for a replica that has no other behind `from`, and has voted in `term`. */
+/** WAL for a replica that has no WAL after `from`, and has voted in `term`. */
 export interface WalPush {
   readonly timeline: TenantTimelineId;
   readonly generation: number;

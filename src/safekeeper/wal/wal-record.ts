@@ -1,7 +1,7 @@
 /**
  * The WAL record header of Postgres (src/include/access/xlogrecord.h), little-endian: total length u32, transaction
  * u32, previous record u64, info u8, resource manager u8, padding u16, CRC-32C u32. The checksum covers everything
- * behind the header, then the header without the checksum.
+ * after the header, then the header without the checksum.
  */
 export const RECORD_HEADER_BYTES = 24;
 export const RECORD_PREVIOUS_OFFSET = 8;

@@ -149,7 +149,7 @@ async function scanFile(
     const result = scanner.scan({ ...piece, address: lsn(start + BigInt(chunk)) });
     const stop = stopOf(result, scanner, lsn(start + BigInt(chunk + piece.to)), piece.to < chunkBytes);
     if (stop !== 'Read') {
-      // The file is about to be closed, and nobody needs what lies behind the end.
+      // The file is about to be closed, and nobody needs what lies after the end.
       if (isAhead) await next.catch(() => undefined);
       return stop;
     }

@@ -6,7 +6,7 @@ import { lastLogTerm, maxTerm, type Term } from '../../domain/term.ts';
 import type { RemoteStorage } from '../../remote-storage/remote-storage.ts';
 import type { ControlFile, ServerInfo } from '../../safekeeper/control-file/control-file.ts';
 import { encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
-import { isBehindEnd, isHorizonUnknown, requiredSegments } from '../../safekeeper/control-file/timeline-wal.ts';
+import { isAfterEnd, isHorizonUnknown, requiredSegments } from '../../safekeeper/control-file/timeline-wal.ts';
 import { type SegmentRange, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
 import type { ReceivedSnapshot } from './receive.ts';
 import { donorGenerationConflict, invalidSnapshot } from '../transfer-failure.ts';
@@ -148,7 +148,7 @@ function checkSegments({ controlFile, segments }: SnapshotContent, flushLsn: Lsn
     throw invalidSnapshot(`the segment of ${formatLsn(missing)} is missing`);
   }
   // A donor whose WAL ends on a segment boundary may send the next segment, still empty.
-  if (segments !== undefined && isBehindEnd(segments, flushLsn, walSegmentSize)) {
+  if (segments !== undefined && isAfterEnd(segments, flushLsn, walSegmentSize)) {
     throw invalidSnapshot(`its WAL ends at ${formatLsn(flushLsn)}, before its last segment`);
   }
 }

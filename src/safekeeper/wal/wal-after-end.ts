@@ -17,7 +17,7 @@ import {
 import { LSN_VALUES, openSegment, type WalFile, type WalSource } from './wal-walk.ts';
 import { segmentNumber, segmentStart } from './wal-segment.ts';
 
-export interface BehindEndRequest {
+export interface AfterEndRequest {
   readonly source: WalSource;
   readonly endLsn: Lsn;
   readonly walSegmentSize: number;
@@ -32,10 +32,10 @@ const FILES_MAX = 2;
 const LENGTH_BYTES = 4;
 
 /**
- * Searches the rest of the last segment and the next one for a whole valid record behind the end of the WAL, which
+ * Searches the rest of the last segment and the next one for a whole valid record after the end of the WAL, which
  * shows that the WAL once continued there. Torn writes, zeros and garbage do not count, and holes are skipped.
  */
-export async function findRecordBehindEnd(request: BehindEndRequest): Promise<Lsn | undefined> {
+export async function findRecordAfterEnd(request: AfterEndRequest): Promise<Lsn | undefined> {
   const { source, endLsn, walSegmentSize } = request;
   let start = segmentStart(segmentNumber(endLsn, walSegmentSize), walSegmentSize);
   for (let count = 0; count < FILES_MAX; count++) {
@@ -59,7 +59,7 @@ export async function reachOfTornRecord(source: WalSource, endLsn: Lsn, walSegme
   const segment = segmentNumber(endLsn, walSegmentSize);
   await using file = await openSegment(source, segment, walSegmentSize);
   if (file === undefined) return endLsn;
-  // On a new page the record starts behind the page header, whose length depends on its flags.
+  // On a new page the record starts after the page header, whose length depends on its flags.
   const isAtPage = endLsn % BigInt(WAL_PAGE_BYTES) === 0n;
   // Elsewhere there may be no more than the first bytes of the record before the end of the file.
   const bytes = new Uint8Array(isAtPage ? LONG_PAGE_HEADER_BYTES + LENGTH_BYTES : LENGTH_BYTES);
@@ -78,7 +78,7 @@ async function searchFile(
   file: WalFile,
   start: Lsn,
   from: Lsn,
-  { walSegmentSize, magic, buffer, signal }: BehindEndRequest,
+  { walSegmentSize, magic, buffer, signal }: AfterEndRequest,
 ): Promise<Lsn | undefined> {
   const fromOffset = Number(from - start);
   const chunkBytes = buffer.length;
@@ -92,7 +92,7 @@ async function searchFile(
     const firstPage = Math.max(0, fromOffset - chunk - ((fromOffset - chunk) % WAL_PAGE_BYTES));
     for (let page = firstPage; page + WAL_PAGE_BYTES <= sizeBytes; page += WAL_PAGE_BYTES) {
       const address = lsn(start + BigInt(chunk + page));
-      // A header only helps up to where the page was read already; behind that every position is tried.
+      // A header only helps up to where the page was read already; after that every position is tried.
       const readTo = fromOffset - (chunk + page);
       const found =
         readTo > 0
