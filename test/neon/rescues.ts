@@ -69,7 +69,13 @@ async function untilLost(site: Site, count = site.branches.length, absentCount =
 async function rescue(site: Site, ...flags: string[]): Promise<void> {
   if (site.kubernetes === undefined) return await sleep(PLAIN_HEALING_S);
   const startedS = seconds();
-  await site.kubernetes.command('rescue', '--yes', ...flags);
+  const decide = () => site.kubernetes!.command('rescue', '--yes', ...flags);
+  // A plan can change between the decision and the rescue's start. The command then says what a person does, and that is counted.
+  await decide().catch((error: Error) => {
+    if (!error.message.includes('Run rescue again for the new plan')) throw error;
+    site.measure('further decisions', 1);
+    return decide();
+  });
   site.measure('seconds for the rescue', seconds() - startedS);
   await afterRescue(site);
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import type { History } from './histories.ts';
+import { PODS } from './kubernetes.ts';
 import { say, sleep, until, within } from './machine.ts';
 import { IDS } from './neon.ts';
 import { untilPlanned } from './one-node.ts';
@@ -92,6 +93,11 @@ async function repeatTerm(site: Site): Promise<void> {
     await main.start();
     return isDeepStrictEqual(await termsOf(), terms);
   });
+  const { items } = await kubernetes.call(PODS);
+  site.check(
+    items.length === IDS.length && items.every(({ spec }) => spec.initContainers === undefined),
+    'pods have restore',
+  );
   main.isWriting = true;
   await until('more WAL than before', async () => parseLsn((await main.replica(1)).commit_lsn)! > lostEndLsn);
   await kubernetes.restartOperator();
