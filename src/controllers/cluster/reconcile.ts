@@ -25,7 +25,7 @@ import { listNamedPods } from '../access/connection/pod-addresses.ts';
 import { findExcluded, foundBefore, PodSearch } from '../access/discovery/discover.ts';
 import type { Place } from '../access/discovery/pod-directory.ts';
 import type { PodWatchOptions } from '../access/discovery/pod-watch.ts';
-import { recheckMs } from '../access/inventory/inventory.ts';
+import { type Inventory, recheckMs } from '../access/inventory/inventory.ts';
 import type { Ledgers } from './ledgers.ts';
 import { findOlderCluster } from './older-cluster.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
@@ -67,6 +67,11 @@ export class ClusterReconciler {
    * and the pause.
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
+  /**
+   * For each cluster, the last scan after which recreated replicas were searched for. That need not be the previous scan: a reconcile can
+   * fail between its scan and the search, for example on a conflict when it writes the status.
+   */
+  private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
 
   constructor(options: ClusterReconcilerOptions) {
@@ -104,7 +109,6 @@ export class ClusterReconciler {
     this.watchPods(object, cluster);
     const pause = readPause(spec.paused, object.metadata, clock.wallTimeMs());
     cluster.beginScan(describePause(pause, 'cluster'));
-    const lastScan = cluster.inventory;
     const voided = await this.attempt(cluster, 'lost replicas may be noticed late', () => scan(cluster, clock, signal));
     this.adopt(cluster);
     dispatch(cluster, voided, this.circumstances.get(cluster), clock.monotonicMs());
@@ -115,13 +119,23 @@ export class ClusterReconciler {
     const latest = this.latest(object);
     const status = buildClusterStatus(latest, cluster, clock.wallTimeMs(), refillRemaining);
     await this.options.reporter.report(latest, status, signal);
-    for (const recreated of await findRecreated(cluster, lastScan, signal))
-      this.options.reporter.warn(latest, 'ReplicaRecreated', describeRecreated(recreated, latest.metadata.namespace));
+    await this.reportRecreated(latest, cluster, signal);
     const { intervalMs } = spec.inventory;
     const awaitedMs = recheckMs(cluster.inventory.views.values(), clock.wallTimeMs());
     const pausedMs = endsAfterMs(pause, clock.wallTimeMs());
     return { kind: 'RequeueAfter', delayMs: Math.min(intervalMs, awaitedMs, pausedMs) };
   };
+
+  private async reportRecreated(
+    object: SafekeeperCluster,
+    cluster: ClusterRuntime,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { inventory } = cluster;
+    for (const recreated of await findRecreated(cluster, this.searchedScans.get(cluster) ?? inventory, signal))
+      this.options.reporter.warn(object, 'ReplicaRecreated', describeRecreated(recreated, object.metadata.namespace));
+    this.searchedScans.set(cluster, inventory);
+  }
 
   /**
    * Returns the newest cached version of the SafekeeperCluster, or `object` if the settings have changed since. A newer version can exist

@@ -1,7 +1,10 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { Readable } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { findRecreated } from '../../../src/controllers/cluster/recreated.ts';
 import { readWrittenWal } from '../../../src/safekeeper/http-api/metrics-page.ts';
+import { ClusterController } from '../../support/controllers/cluster-controller.ts';
 
 const TENANT = '1'.repeat(32);
 const [REFILLED, KEPT, NEW] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)) as [string, string, string];
@@ -39,4 +42,32 @@ function find(processBefore: number, processNow: number) {
 test('a replica whose whole WAL a new process has written was created again, if the old process had it', async () => {
   expect(await find(1, 2)).toEqual([{ id: 3n, timelines: [`${TENANT}/${REFILLED}`] }]);
   expect(await find(2, 2)).toEqual([]);
+});
+
+test('a restart is searched once, also if the reconcile that has noticed it fails to write the status', async () => {
+  const safekeeper = { startedS: 1, metricsReads: 0 };
+  const server = createServer(({ url }, response) => {
+    if (!url!.startsWith('/metrics')) return response.end(url === '/v1/status' ? '{"id": 1}' : '[]');
+    safekeeper.metricsReads++;
+    return response.end(`process_start_time_seconds ${safekeeper.startedS}\n`);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${server.address().port}`;
+  const metadata = { name: 'main', namespace: 'default', uid: 'uid', generation: 1 };
+  const controller = new ClusterController();
+  /** Each scan reads the metrics once, for the start time. */
+  const searches = async () => {
+    safekeeper.metricsReads = 0;
+    await controller.clock.advance(10_000);
+    await controller.visit({ metadata, spec: { safekeepers: [{ id: 1, url }] } });
+    return safekeeper.metricsReads - 1;
+  };
+  expect(await searches()).toBe(0);
+
+  safekeeper.startedS = 2;
+  controller.writeFailure = new Error('a conflict');
+  await expect(searches()).rejects.toThrow('a conflict');
+  controller.writeFailure = undefined;
+  expect([await searches(), await searches()]).toEqual([1, 0]);
 });

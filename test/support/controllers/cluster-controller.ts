@@ -26,6 +26,8 @@ export class ClusterController {
     runningRecoveries: () => 0,
     scans: () => [],
   });
+  /** While it is set, each write of the status fails with it. */
+  writeFailure: Error | undefined;
   private readonly registry = new ClusterRegistry();
   private readonly reconciler: ClusterReconciler;
   private object: SafekeeperCluster | undefined;
@@ -41,6 +43,7 @@ export class ClusterController {
       reporter: new ClusterReporter({
         statusWriter: {
           write: (_object, status) => {
+            if (this.writeFailure !== undefined) return Promise.reject(this.writeFailure);
             this.written = status;
             return Promise.resolve({ kind: 'Unchanged' });
           },
