@@ -183,6 +183,15 @@ describe('a rollout', () => {
     expect(step([unready({ readinessGates: [{ conditionType: 'theirs' }] }), second, third])).toBe('Delete sk-0');
   });
 
+  test('gives a pod time to become ready again after a restart of its container', () => {
+    const unreadySince = (ms: number) => {
+      const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: new Date(ms).toISOString() }];
+      return pod(1, { labels: GUARDED, status: { conditions } });
+    };
+    expect(step([unreadySince(-5_000), second, third])).toBe('waits');
+    expect(step([unreadySince(-65_000), second, third])).toBe('Delete sk-0');
+  });
+
   test('gives a pod time to become ready after a long restore, unless that has failed', () => {
     const restored = (exitCode: number) => {
       const state = { terminated: { exitCode, finishedAt: new Date(0).toISOString() } };

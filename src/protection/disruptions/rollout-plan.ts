@@ -3,14 +3,13 @@ import {
   idOf,
   isLabelled,
   isReplaced,
-  isServing,
   isVerified,
   neededIds,
   wasVerified,
 } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { isPersistent, restoreState } from '../pods/layout.ts';
-import { isReady, isTerminating, isUnreported, type Pod, workloadOf } from '../pods/pod.ts';
+import { isReady, isTerminating, isUnreported, type Pod, readinessChangedAtMs, workloadOf } from '../pods/pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { type Budgets, selects } from './budget.ts';
 import type { GateView } from './gate.ts';
@@ -46,7 +45,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      purpose: isServing(view, broken) ? 'Rollout' : 'Revive',
+      // A ready pod may serve computes even if the last scan has not reached it, so its replacement must be able to start.
+      purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);
   if (pod === undefined) return undefined;
@@ -102,11 +102,16 @@ function isBroken(view: RolloutView, pod: Pod): boolean {
   const keepsDisk = isPersistent(layoutOf(pod, view.identities));
   // Do not treat a pod as broken if it is not ready only because its node has stopped reporting. Its safekeeper may still be serving
   // computes. If the pod were deleted, the kubelet would stop that safekeeper at an unforeseeable time, when the node reports again.
-  if (!isReady(pod)) return !isUnreported(pod) && restoreState(pod)?.running === undefined;
+  if (!isReady(pod)) return !isUnreported(pod) && restoreState(pod)?.running === undefined && !isRestarting(view, pod);
   const others = podsInUse(view).filter((other) => other !== pod);
   const areOthersHealthy =
     absentIds(view, idOf(view, pod)).length === 0 && others.some((other) => isVerified(view, other));
   return keepsDisk && !isVerified(view, pod) && !wasVerified(view, pod) && areOthersHealthy;
+}
+
+/** Whether the pod was ready until just now. After a restart of its container, the safekeeper serves before the next probe shows that. */
+function isRestarting({ nowMs }: RolloutView, pod: Pod): boolean {
+  return Math.abs(nowMs - readinessChangedAtMs(pod)) < STARTING_MS;
 }
 
 function startedAtMs(pod: Pod): number {
