@@ -61,6 +61,8 @@ export function mustSeal(
   //   missing replica, but has to restart the pod to replace a sealed one.
   // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator pulls nothing by itself.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
+  // Every replica names the members, so they are unknown only if no peer has shown a replica. All replicas may then be lost.
+  if (refusal === 'MembersUnknown') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
 

@@ -40,6 +40,7 @@ test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
     { isManaged: true },
   ],
   ['what nobody has', true, { refusal: 'AllReplicasLost' }],
+  ['what has generations, but no peer to name its members', true, { refusal: 'MembersUnknown', hasGeneration: true }],
   ['what nobody has, after start-now', false, { refusal: 'AllReplicasLost' }, { isOrdered: true }],
   ['a lost quorum, after start-now', true, { refusal: 'QuorumLost' }, { isOrdered: true }],
 ])('%s: sealed is %s', (_, isSealed, debt, circumstances) => {
