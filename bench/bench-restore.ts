@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { inspectVsCrc } from './inspect-vs-crc.ts';
 import { missingCommands, runProgram, runShell } from './processes.ts';
 import { runInRounds } from './restore/rounds.ts';
-import { cpRun, pullsRun, restoreRun, snapshotsRun } from './restore/runs.ts';
+import { cpRun, directWritesRun, pullsRun, restoreRun, snapshotsRun } from './restore/runs.ts';
 import { Site } from './restore/site.ts';
 import { donorKind, realVersion, type SafekeeperKind, startDonor } from './safekeepers.ts';
 import { readScale } from './scale.ts';
@@ -30,7 +30,7 @@ interface Bench {
 async function main(): Promise<void> {
   const scale = readScale();
   const kind = donorKind(process.argv.slice(2).filter((arg) => arg !== 'intact' && arg !== 'large'));
-  const missing = missingCommands(['cp', 'curl', 'sync', 'diff']);
+  const missing = missingCommands(['cp', 'dd', 'curl', 'sync', 'diff']);
   if (missing.length > 0) {
     console.error(`this machine lacks ${missing.join(', ')}`);
     process.exitCode = 1;
@@ -83,7 +83,8 @@ async function compareLarge(bench: Bench, segments: number) {
   const site = await Site.lay(join(bench.root, 'large'), 1, activeWalBytes(segments));
   await using common = await commonRuns(bench, site);
   const start = { run: async () => void (await runProgram(['restore', '--help'])) };
-  const rounds = await runInRounds(`${segments} segments`, { start, ...common.runs }, common.donors);
+  const runs = { start, directWrites: directWritesRun(site), ...common.runs };
+  const rounds = await runInRounds(`${segments} segments`, runs, common.donors);
   const gib = (segments * SEGMENT_BYTES) / 2 ** 30;
   return {
     large_s: rounds.cost('restore'),
@@ -91,6 +92,7 @@ async function compareLarge(bench: Bench, segments: number) {
     large_vs_pulls: rounds.ratio('restore', 'pulls'),
     large_vs_cp: rounds.ratio('restore', 'cp'),
     large_start_vs_cp: rounds.ratio('start', 'cp'),
+    large_disk_vs_cp: rounds.ratio('directWrites', 'cp'),
     large_cpu_floor_vs_cp: rounds.cost('restore', 'allCpuSeconds') / availableParallelism() / rounds.cost('cp'),
     large_tls_vs_plain: rounds.ratio('tls', 'restore'),
     large_cpu_vs_pulls: rounds.ratio('restore', 'pulls', 'allCpuSeconds'),

@@ -57,6 +57,16 @@ export function cpRun(site: Site): Run {
   };
 }
 
+/** Only the disk's part of a refill: the segments, written past the page cache in pieces of the size that `restore` uses. */
+export function directWritesRun(site: Site): Run {
+  const segments = site.timelines.map((timeline) => `${site.sourceOf(timeline)}/0*`).join(' ');
+  const write = `dd if="$file" of="${site.target}/\${file##*/}" bs=512K oflag=direct status=none`;
+  return {
+    prepare: () => site.emptyTarget(),
+    run: () => runShell(`for file in ${segments}; do ${write}; done\nsync -f ${site.target}`),
+  };
+}
+
 /** Only the requests for the snapshots, whose bytes are dropped. */
 export function snapshotsRun(site: Site, donors: readonly ServerProcess[]): Run {
   const lines = site.timelines.map(
