@@ -51,7 +51,7 @@ test('a restart is searched once, also if the reconcile that has noticed it fail
     safekeeper.metricsReads++;
     return response.end(`process_start_time_seconds ${safekeeper.startedS}\n`);
   }).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${server.address().port}`;
   const metadata = { name: 'main', namespace: 'default', uid: 'uid', generation: 1 };
