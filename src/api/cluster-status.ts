@@ -166,6 +166,16 @@ const startSchema = z.object({
 
 export type Start = z.output<typeof startSchema>;
 
+const foundSchema = safekeeperStatusSchema.pick({ id: true, pod: true, node: true, timelines: true });
+
+/** What stays true of a safekeeper when the spec changes. Its address does not. */
+export type FoundSafekeeper = z.output<typeof foundSchema>;
+
+/** The safekeepers of the last scan, even if the spec has become unusable since. */
+export function lastFound(status: SafekeeperClusterStatus | undefined): readonly FoundSafekeeper[] {
+  return status?.safekeepers ?? status?.internal?.foundBefore ?? [];
+}
+
 const internalSchema = z
   .object({
     refusedDryRun: refusedDryRunSchema.optional(),
@@ -183,6 +193,9 @@ const internalSchema = z
     newDisk: newDiskSchema.describe("The operator's last decision to replace a volume.").optional(),
     starts: listMap(startSchema, 'safekeeper', bounds.safekeeperCountMax)
       .describe('Safekeepers that are starting, and have not responded yet.')
+      .optional(),
+    foundBefore: listMap(foundSchema, 'id', bounds.safekeeperCountMax)
+      .describe('The safekeepers that were found with an earlier spec. Set only while the current spec is unusable.')
       .optional(),
   })
   .describe("The operator's own bookkeeping, which may change in any release.");

@@ -998,6 +998,40 @@ spec:
                 internal:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
+                    foundBefore:
+                      description: The safekeepers that were found with an earlier spec. Set only while the current spec is unusable.
+                      items:
+                        properties:
+                          id:
+                            description: Id of the safekeeper.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          node:
+                            description: The node of the safekeeper's pod. The last node is kept until a new pod is scheduled.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          pod:
+                            description: Name of the safekeeper's pod, if known. The name is kept while the pod does not exist.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          timelines:
+                            description: Number of timelines that the safekeeper listed in its last response.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - id
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - id
+                      x-kubernetes-list-type: map
                     newDisk:
                       description: The operator's last decision to replace a volume.
                       properties:

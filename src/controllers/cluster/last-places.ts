@@ -1,4 +1,4 @@
-import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { FoundSafekeeper, SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { Discovery } from '../access/discovery/pod-directory.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 
@@ -10,7 +10,7 @@ type Entry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
  */
 export function withLastPlaces(
   entries: readonly Entry[],
-  before: readonly Entry[],
+  before: readonly FoundSafekeeper[],
   pods: ReadonlyArray<Pick<SafekeeperPod, 'name' | 'node' | 'waitingId'>>,
   unidentified: Discovery['unidentified'] = [],
 ): Entry[] {

@@ -1,4 +1,4 @@
-import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import { lastFound, type SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { CONDITION_TYPES } from '../../api/condition.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
@@ -64,7 +64,7 @@ export function buildClusterStatus(
   const notices = claimConditions(object.status?.conditions ?? [], found, generation, wallTimeMs);
   const placed = withLastPlaces(
     safekeepers,
-    object.status?.safekeepers ?? [],
+    lastFound(object.status),
     cluster.podSearch?.pods ?? [],
     cluster.discovery?.unidentified,
   );
@@ -96,13 +96,16 @@ export function buildProblemStatus(
   const verdict = reason === 'InternalError' ? internalError(message) : needsYou(reason, message);
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
+  // Keep the safekeepers, because their pods may be gone by the time a person has solved the problem, and the safekeepers could then not be
+  // found again. If the spec has changed since they were found, their addresses and states no longer hold, so `safekeepers` is left out.
+  const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
+  const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {
     observedGeneration: generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    // Keep the stored list of safekeepers, unless the spec has changed since they were found. Their pods may be gone by the time a person
-    // has solved the problem, and the safekeepers could then not be found again.
-    safekeepers: object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined,
+    safekeepers,
+    internal: safekeepers === undefined && foundBefore.length > 0 ? { foundBefore } : undefined,
     missing: object.status?.missing,
     baselines: object.status?.baselines,
     records: object.status?.records,

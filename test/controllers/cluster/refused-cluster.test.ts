@@ -18,6 +18,18 @@ test('an invalid spec from before its rules is reported in words, also to its ti
   expect(result).toEqual({ kind: 'Done' });
 });
 
+test('a spec that was edited wrongly keeps the names of the safekeepers, but not their addresses', async () => {
+  const found = { id: 1, pod: 'safekeeper-1', node: 'node-1', timelines: 7 };
+  const object = clusterObject({ recovery: { gracePeriod: '1s' } }) as SafekeeperCluster;
+  let status = { observedGeneration: 1, safekeepers: [{ ...found, url: 'http://10.0.0.1:7676', reachable: true }] };
+  for (const generation of [2, 3]) {
+    const edited = { ...object, metadata: { ...object.metadata, generation }, status };
+    ({ status } = await new ClusterController().visit(edited));
+    expect(status.safekeepers).toBeUndefined();
+    expect(status.internal.foundBefore).toEqual([found]);
+  }
+});
+
 test("the status names the operator's lease, and is written again only for another one", async () => {
   const object = clusterObject({ recovery: { gracePeriod: '1s' } }) as SafekeeperCluster;
   const lease = { namespace: 'system', name: 'safekeeper-operator' };

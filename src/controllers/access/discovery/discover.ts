@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
+import { type FoundSafekeeper, lastFound } from '../../../api/cluster-status.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import { matchesSelector } from '../../../api/pod-selection.ts';
 import type { SafekeeperCluster } from '../../../api/resources.ts';
@@ -115,13 +115,14 @@ export async function foundBefore(
   signal: AbortSignal,
 ): Promise<Map<SafekeeperId, Place | undefined>> {
   const { namespace, generation } = object.metadata;
-  const { observedGeneration, protection, internal } = object.status ?? {};
-  const placed = valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
-  if (observedGeneration === generation && placed.size > 0) return placed;
-  // If the previous spec was unusable, `status.safekeepers` is empty. So also take the ids that the protection controller has stored.
+  const { observedGeneration, safekeepers = [], protection, internal } = object.status ?? {};
+  if (observedGeneration === generation && safekeepers.length > 0)
+    return valuesById(safekeepers, ({ url, podUid }) => ({ url, podUid }));
+  // Release 0.3.0 kept no list of safekeepers while the spec was unusable. So also take the ids that the protection controller has stored.
+  const listed = lastFound(object.status);
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
-  for (const [id, name] of placed.size > 0 ? valuesInStatus(object, ({ pod }) => pod) : podsOfIdentities(object)) {
+  for (const [id, name] of listed.length > 0 ? valuesById(listed, ({ pod }) => pod) : podsOfIdentities(object)) {
     const pod = await findPod(client, namespace, name, signal);
     if (pod === undefined || matchesSelector(selector, pod.metadata.labels ?? {})) found.set(id, undefined);
   }
@@ -150,14 +151,15 @@ async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name
 
 /** Number of timelines in each safekeeper's last list, as an earlier operator process saw it. */
 export function listedBefore(object: SafekeeperCluster): Map<SafekeeperId, number> {
-  return valuesInStatus(object, ({ timelines }) => timelines);
+  return valuesById(lastFound(object.status), ({ timelines }) => timelines);
 }
 
-type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
-
-function valuesInStatus<Value>({ status }: SafekeeperCluster, valueOf: (entry: SafekeeperEntry) => Value | undefined) {
+function valuesById<Entry extends FoundSafekeeper, Value>(
+  entries: readonly Entry[],
+  valueOf: (entry: Entry) => Value | undefined,
+) {
   const values = new Map<SafekeeperId, Value>();
-  for (const entry of status?.safekeepers ?? []) {
+  for (const entry of entries) {
     const [id, value] = [parseSafekeeperId(entry.id), valueOf(entry)];
     if (id !== undefined && value !== undefined) values.set(id, value);
   }
