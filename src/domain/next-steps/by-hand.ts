@@ -91,11 +91,11 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   }),
   CopyNotLoaded: ({ id }) => ({ text: `Restart safekeeper ${id}` }),
   Sealed: ({ id }) => ({ text: `Restart safekeeper ${id} with restore` }),
-  Stuck: ({ id, hasCompute }) => ({
-    text: `Check the safekeeper's log and disk, and restart safekeeper ${id}`,
-    note: hasCompute
-      ? undefined
-      : 'If no compute connects after the restart, check that neon.safekeepers names this safekeeper.',
+  Stuck: (cause) => ({
+    text: afterComputeList(
+      { kind: 'Stuck', ...cause },
+      `Check the safekeeper's log and disk, and restart safekeeper ${cause.id}`,
+    ),
   }),
   ChangeUnfinished: ({ target }) =>
     target === undefined
@@ -143,6 +143,15 @@ export function workFor(cause: HandCause): Advice {
   if (cause.kind === 'IdConflict' || cause.kind === 'TokenRefused' || cause.kind === 'ControllerRefuses')
     return restoreAccess(cause);
   return (WORK[cause.kind] as (cause: HandCause) => Advice)(cause);
+}
+
+/**
+ * The step `text`, preceded by a check of the compute's list if no compute is connected to a stuck replica. A restart cannot help a
+ * safekeeper that the compute does not know, and the check costs nothing.
+ */
+export function afterComputeList(cause: HandCause | undefined, text: string): string {
+  if (cause?.kind !== 'Stuck' || cause.hasCompute) return text;
+  return `Make sure that the compute's neon.safekeepers names safekeeper ${cause.id}. If it already does, ${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
 
 /** The alternative to the manual work, if the cause has one. An alternative always gives something up. */

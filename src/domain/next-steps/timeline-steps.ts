@@ -2,7 +2,7 @@ import type { Action, Advice } from '../advice.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
-import { type HandCause, insteadOf, workFor } from './by-hand.ts';
+import { afterComputeList, type HandCause, insteadOf, workFor } from './by-hand.ts';
 import { giveUpRescue, type LastResort } from './late-rescue.ts';
 import { BRING_DISK_BACK, type LostQuorum, offerRescue, rescueInstead } from './lost-quorum.ts';
 import { liftSealInPlace, type PodRestart, type Refusal, repairInPlace, restartAll, restartPod } from './restart.ts';
@@ -109,7 +109,10 @@ const ROWS = {
     (repair.obstacle.advice ?? 'Nothing'),
   ReadPodLog: (trouble) =>
     trouble.repair?.kind === 'RestartChangedNothing' &&
-    readLog(trouble, `Check the log and the disk of safekeeper ${trouble.repair.id}`),
+    readLog(
+      trouble,
+      afterComputeList(handCause(trouble.cause), `Check the log and the disk of safekeeper ${trouble.repair.id}`),
+    ),
   ReadRestoreLog: (trouble) =>
     trouble.repair?.kind === 'RestartsKeepFailing' &&
     readLog(
@@ -129,7 +132,13 @@ const ROWS = {
     restart?.refusals.length === 0 &&
     restartPod(restart, byHand(cause), 'You can restart the pod earlier'),
   LeaveToOperator: ({ repair }) => (repair?.kind === 'RestartPaused' || repair?.kind === 'RestartDue') && 'Nothing',
-  RestartPod: ({ restart, cause }) => restart !== undefined && restartPod(restart, byHand(cause)),
+  RestartPod: ({ restart, cause }) =>
+    restart !== undefined &&
+    restartPod(
+      restart,
+      byHand(cause),
+      afterComputeList(handCause(cause), `Restart the pod of safekeeper ${restart.id}`),
+    ),
   Rescue: ({ cause, hasObject, isRescuable }) =>
     isLostQuorum(cause) && adviseOnLoss(cause, hasObject && isRescuable === true),
   WorkByHand: ({ cause }) => byHand(cause),
@@ -182,6 +191,10 @@ function firstAnswer(trouble: TimelineTrouble): NextStep {
 
 function isLostQuorum(cause: PlanCause | undefined): cause is LostQuorum {
   return cause?.kind === 'DisksLost' || cause?.kind === 'TwoHistories';
+}
+
+function handCause(cause: PlanCause | undefined): HandCause | undefined {
+  return isLostQuorum(cause) ? undefined : cause;
 }
 
 function byHand(cause: PlanCause | undefined): Advice | undefined {

@@ -149,7 +149,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'gives the computes their new list': {
-    words: /the new neon.safekeepers/,
+    words: /the new neon.safekeepers|the compute's neon.safekeepers names/,
     applies: (world) => needingNewList(world).length > 0,
     perform: updateComputeLists,
   },
