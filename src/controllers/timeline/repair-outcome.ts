@@ -6,7 +6,7 @@ import type { RepairCause } from '../../domain/next-steps/timeline-steps.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
-import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
+import { covers, wouldFailAgain, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
@@ -35,7 +35,7 @@ export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): bo
   const restartsPod =
     cluster.sealOf(id, timeline) === 'Managed' && settings.mode === 'Automatic' && obstacles.length === 0;
   if (!cluster.repairOutlooks.isManaged(id) && refusals.length > 0) return true;
-  if (failure?.wasSealed !== true || isLasting(failure) || !covers(failure, [record.name.key])) return false;
+  if (failure?.wasSealed !== true || wouldFailAgain(failure) || !covers(failure, [record.name.key])) return false;
   return (
     !restartsPod || Date.parse(lastRepair(context, id, { reason: 'ReplicaSealed' })?.until ?? '') > clock.wallTimeMs()
   );
@@ -58,7 +58,7 @@ export function judgeRepair(
   const id = target ?? outcome.restart?.id;
   if (id === undefined) return outcome;
   const { failure } = context.cluster.repairOutlooks.of(id);
-  if (failure !== undefined && isLasting(failure) && covers(failure, [context.record.name.key]))
+  if (failure !== undefined && wouldFailAgain(failure) && covers(failure, [context.record.name.key]))
     return cannotRestore(id, outcome, failure);
   if (isRepairForbidden(context, planned))
     return needsPerson(outcome, 'The replica is not replaced while a compute is connected, because fencing is Never.', {

@@ -29,9 +29,17 @@ const LASTING: ReadonlySet<string> = new Set([
   'OtherFileSystem',
 ]);
 
-/** Whether the same container would fail again, until a person has changed something. */
+/** Whether the cause of the failure may be in the program or its settings, so that a person should hear of it before any other cause. */
 export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
   return LASTING.has(reason);
+}
+
+/**
+ * Whether a restart of the pod would fail in the same way, until a person has changed something. A refused token has to fail twice to
+ * count. While keys are rotated, a peer refuses a token only for a while, and a new pod reads the token's Secret again.
+ */
+export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSealed'>): boolean {
+  return isLasting(failure) && (failure.reason !== 'CredentialsInvalid' || failure.wasSealed === true);
 }
 
 /**

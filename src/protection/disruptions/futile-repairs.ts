@@ -1,4 +1,4 @@
-import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
+import { covers, wouldFailAgain, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { findRestore, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
@@ -25,7 +25,7 @@ export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage
   const isFutile = (id: number, names: readonly string[]) =>
     view.pods.some((pod) => {
       const failure = idOf(view, pod) === id ? failureOf(pod, nextImage) : undefined;
-      return failure !== undefined && isLasting(failure) && covers(failure, names);
+      return failure !== undefined && wouldFailAgain(failure) && covers(failure, names);
     });
   return new Map([...wanted].filter(([id, { timelines, cause }]) => cause === RESCUING || !isFutile(id, timelines)));
 }
