@@ -19,3 +19,22 @@ test('with fencing Never no pod is restarted under a compute, and the status nam
     expect(restarted).toEqual([3]);
   });
 });
+
+test.each([
+  ['pods with restore', { isProtected: true }],
+  ['pods without restore', {}],
+  ['pods with restore and emptyDir', { isProtected: true, volume: 'EmptyDir' }],
+] as const)('the advice helps if two of three %s cannot load a replica', async (_, setup) => {
+  await scenario({ ...setup, source: 'Pods', timelines: 2, busy: 1 }, async (world, referee, person) => {
+    const busy = world.neon.timelines[0]!;
+    await world.pass(90);
+    for (const safekeeper of [1, 3].map((id) => world.neon.safekeeper(id))) {
+      safekeeper.replica(busy)!.isCorrupt = true;
+      world.restartContainer(safekeeper);
+    }
+    referee.noteDisturbance();
+    await world.pass(60);
+    expect(await person.attend(() => false), world.resources.describe(busy)).toBe(true);
+    expect(isHealthy(world, busy)).toBe(true);
+  });
+});

@@ -26,6 +26,8 @@ interface Causes {
   PageserverUnreachable: { readonly problem: string | undefined };
   NotOnPageserver: { readonly unarchive: Action };
   TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
+  /** The rescue needs a member that runs, but cannot load its replica. The member's pod has `restore`. */
+  ReplicaNotLoaded: { readonly restart: PodRestart };
   /** At `url` the storage controller names the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
   /** In this cause and in `MembersDiffer`, `members` are the members according to the storage controller. */
@@ -106,6 +108,14 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       problem: `Fewer than a majority of the timeline's safekeepers are running. ${text}.${note === undefined ? '' : ` ${note}`}`,
       action: { kind: 'ListPods' },
     };
+  },
+  ReplicaNotLoaded: ({ restart }) => {
+    const { text, action } = restartPod(
+      restart,
+      undefined,
+      'Restart its pod, so that restore moves that replica to quarantine',
+    );
+    return { problem: `Safekeeper ${restart.id} cannot load its replica. ${text}.`, action };
   },
   ConfigurationUnknown: ({ url }) => ({
     problem:

@@ -72,8 +72,9 @@ export function isPaused({ status }: SafekeeperTimeline): boolean {
 
 /** Pauses, and safekeepers that are away, have their own advice. */
 export function obstacleToRescue({ status }: SafekeeperTimeline, context: ViewContext) {
-  const { phase, problem, refusal } = status?.rescue ?? {};
-  if (problem === undefined || refusal === 'TooFewSafekeepers') return [];
+  const { phase, problem, refusal, absent = [] } = status?.rescue ?? {};
+  const isAway = (id: number) => status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state !== 'Corrupt';
+  if (problem === undefined || (refusal === 'TooFewSafekeepers' && absent.some(isAway))) return [];
   const text = phase === 'Planned' ? `A rescue cannot begin yet. ${problem}` : problem;
   return [{ text, ...withConnection(status?.rescue, context) }];
 }

@@ -3,11 +3,11 @@ import { hasWal, relate } from '../../../domain/history/history.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { INVALID_LSN } from '../../../domain/lsn.ts';
 import { findFormerHolder, setKey } from '../../../domain/members/recovery-members.ts';
-import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
+import { areMajority, USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { RescueCause } from '../../../domain/next-steps/rescue-steps.ts';
 import type { PodStop } from '../../../domain/next-steps/restart.ts';
 import { hasAnswered } from '../../../domain/observation.ts';
-import { statusOf } from '../../../domain/replicas/replica-state.ts';
+import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
@@ -32,10 +32,11 @@ export function refused(observed: Observed, input: RescueInput, refusal: RescueR
 
 function causeOfRefusal(
   observed: Observed,
-  { pageserver, members, movedTo, unrestartable: [id] = [] }: RescueInput,
+  input: RescueInput,
   kind: RescueRefusal,
   failure: string | undefined,
 ): RescueCause {
+  const { pageserver, members, movedTo, unrestartable: [id] = [] } = input;
   const { cluster, timeline } = observed;
   const { tenantId, timelineId } = timeline;
   const controller = cluster.spec.storageController;
@@ -65,10 +66,21 @@ function causeOfRefusal(
     case 'PodNotRestartable':
       return { kind, id, stranding: id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id) };
     case 'TooFewSafekeepers':
-      return { kind, replacedMajority: replacedMajority(observed) };
+      return whyTooFew(observed, input);
     case 'BranchPointLost':
       return { kind };
   }
+}
+
+/** Why fewer than a majority of the members can take part. A member may be running, and yet have a replica that it cannot load. */
+function whyTooFew(observed: Observed, input: RescueInput): RescueCause {
+  const { replicas, members, managed } = input;
+  const running = replicas.flatMap((each) => (isUnheard(each) ? [] : each.id));
+  const id = replicas.find(({ state }) => state === 'Corrupt')?.id;
+  if (id === undefined || !areMajority(running, members.sets))
+    return { kind: 'TooFewSafekeepers', replacedMajority: replacedMajority(observed) };
+  const restart = managed.includes(id) ? podRestartOf(observed, id, true) : undefined;
+  return restart === undefined ? inTheWay(observed, input, id) : { kind: 'ReplicaNotLoaded', restart };
 }
 
 /** Why the rescue cannot switch to the `members` that the storage controller names. Undefined if the next reconcile will switch to them. */
