@@ -74,6 +74,8 @@ export class Observer {
   private readonly recent;
   private budgetRefusal: string | undefined;
   private restoring: ReadonlySet<string> = new Set();
+  /** The last repair, and the monotonic time at which this process first saw it. */
+  private repair: { readonly key: string; readonly seenAtMs: number } | undefined;
 
   constructor(options: ObserverOptions, watches: Watches) {
     const { clock, requestReconcile } = options;
@@ -126,6 +128,7 @@ export class Observer {
       ...this.rehearse(view, owners, operator, nowMs),
       restoring: this.followRestores(view, cluster),
       restarting: cluster?.restarting(),
+      repairAgeMs: this.followRepair(view),
       guard: isManaged ? await this.readGuard(round, view) : undefined,
       budgets,
       evictionWebhook: this.probeEvictions(view, budgets, mayChange, evict),
@@ -200,6 +203,13 @@ export class Observer {
     );
     this.restoring = new Set(hasResponded.map(({ metadata }) => metadata.uid ?? ''));
     return this.restoring;
+  }
+
+  private followRepair({ status }: ClusterView): number {
+    const { podUid, decidedAt } = status.protection?.repair ?? {};
+    const [key, nowMs] = [`${podUid} ${decidedAt}`, this.options.clock.monotonicMs()];
+    if (this.repair?.key !== key) this.repair = { key, seenAtMs: nowMs };
+    return nowMs - this.repair.seenAtMs;
   }
 
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {

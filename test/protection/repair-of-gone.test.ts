@@ -14,7 +14,7 @@ function after(seconds: number, waiting = false) {
     maintenance: { allowed: false, holding: 1, heldBy: [], needed: [], gone: [1] },
     protection: { repair } as ProtectionStatus,
   };
-  return rehearsed({ ...view, status, pods: view.pods.slice(1) }, seconds * 1_000);
+  return { ...rehearsed({ ...view, status, pods: view.pods.slice(1) }, seconds * 1_000), repairAgeMs: seconds * 1_000 };
 }
 
 test('the restart of a safekeeper that was declared gone holds other restarts back, for two minutes', () => {
@@ -26,4 +26,8 @@ test('the restart of a safekeeper that was declared gone holds other restarts ba
 test('it holds them back for longer while its restore container responds', () => {
   const repairs = [600, 1_000].map((seconds) => planRepair(after(seconds, true), new Map()).repair);
   expect(repairs.map(isUnderWay)).toEqual([true, false]);
+});
+
+test('a jump of the clock does not end that wait', () => {
+  expect(isUnderWay(planRepair({ ...after(5), nowMs: 3_600_000 }, new Map()).repair)).toBe(true);
 });

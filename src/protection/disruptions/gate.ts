@@ -61,6 +61,8 @@ export interface GateView extends SuccessorView {
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly mayChange?: boolean | undefined;
   readonly mayRestart?: boolean;
+  /** How long this operator process has known the last repair. A jump of the wall clock does not change that time. */
+  readonly repairAgeMs?: number;
 }
 
 type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;

@@ -107,11 +107,11 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
  * Whether the repair should keep waiting for the restarted safekeeper to come back. For a limited time, the repair waits even for a
  * safekeeper that a person has declared gone, because the restart may be the only reason why that safekeeper does not respond.
  */
-function isAwaited(view: GateView, { safekeeper, decidedAt }: Repair): boolean {
+function isAwaited(view: GateView, { safekeeper }: Repair): boolean {
   const isGone = view.status.maintenance?.gone?.includes(safekeeper) === true;
   const isRestoring =
     view.status.safekeepers?.some(({ id, waiting }) => id === safekeeper && waiting === true) === true;
-  const isRecent = Math.abs(view.nowMs - Date.parse(decidedAt)) < (isRestoring ? GONE_IN_RESTORE_MS : GONE_AGAIN_MS);
+  const isRecent = (view.repairAgeMs ?? 0) < (isRestoring ? GONE_IN_RESTORE_MS : GONE_AGAIN_MS);
   return neededIds(view).includes(safekeeper) || (isGone && isRecent);
 }
 
