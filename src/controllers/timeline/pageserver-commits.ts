@@ -102,10 +102,27 @@ async function compare(
   signal: AbortSignal,
 ): Promise<SharedCommit | undefined> {
   const { timelineStartLsn: startLsn, flushLsn: endLsn, walSegmentSize: segmentBytes } = status;
-  const latestUs = position <= startLsn ? undefined : await lastCommitTime(context, position, signal);
-  if (latestUs === undefined) return undefined;
-  const readByte = byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs);
-  return await compareLastCommit(context, { startLsn, endLsn, segmentBytes, readByte }, position, latestUs, signal);
+  if (position <= startLsn) return undefined;
+  const latestUs = await lastCommitTime(context, position, signal);
+  const wal = {
+    startLsn,
+    endLsn,
+    segmentBytes,
+    readByte: byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs),
+  };
+  if (latestUs !== undefined) return await compareLastCommit(context, wal, position, latestUs, signal);
+  // A pageserver that has no commit yet can still be proven to have another history.
+  return (await splitsRecord(wal, position)) ? { continuity: 'No', lsn: position, askedLsn: position } : undefined;
+}
+
+/**
+ * Whether the pageserver's `position` lies inside a record of this WAL. A pageserver's position is always the end of a WAL record, so the
+ * WAL and the pageserver then have different histories.
+ */
+async function splitsRecord({ endLsn, readByte, segmentBytes }: SparseWal, position: Lsn): Promise<boolean> {
+  return (
+    endLsn >= position + RECORD_START_BYTES_MAX && (await isWithinRecord(readByte, position, segmentBytes)) === true
+  );
 }
 
 /**
@@ -120,14 +137,8 @@ export async function compareLastCommit(
   signal: AbortSignal,
 ): Promise<SharedCommit> {
   const commit = await findLastCommit(wal, position);
-  if (commit === undefined) {
-    // A pageserver's position is always the end of a WAL record. So if the position lies inside a record of the replica's WAL, the replica
-    // and the pageserver have different histories.
-    const isWithin =
-      wal.endLsn >= position + RECORD_START_BYTES_MAX &&
-      (await isWithinRecord(wal.readByte, position, wal.segmentBytes));
-    return { continuity: isWithin === true ? 'No' : 'Unknown', lsn: position, askedLsn: position };
-  }
+  if (commit === undefined)
+    return { continuity: (await splitsRecord(wal, position)) ? 'No' : 'Unknown', lsn: position, askedLsn: position };
   const earlierUs = commit.timeUs < timeUs ? await lastCommitTime(asking, commit.lsn, signal) : undefined;
   return { continuity: continuityOf<CommitTime>({ timeUs, earlierUs }, [commit]), lsn: commit.lsn, askedLsn: position };
 }

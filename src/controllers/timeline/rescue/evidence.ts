@@ -6,6 +6,7 @@ import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/mem
 import { answersOf, type Placement, type ProcessStart, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/history/history.ts';
+import { differsFromPageserver } from '../../../domain/history/ingested.ts';
 import type { Holder } from '../../../domain/history/windows.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
@@ -104,11 +105,12 @@ export async function findRemoteWal(
   if (pageserver.kind !== 'Position') return undefined;
   const { observation, cluster, timeline, record } = observed;
   const { baseline } = record.positions;
-  // Ignore replicas that have another history than the baseline. The end of their WAL says nothing about how far the baseline's history
-  // goes.
-  const replicas = answersOf(observation).filter(
-    ({ status }) => baseline === undefined || !hasWal(status) || relate(baseline, status).kind !== 'Other',
-  );
+  // Ignore replicas that have another history than the baseline or the pageserver. The end of their WAL says nothing about how far the
+  // history goes that the rescue keeps.
+  const isOther = (status: ReplicaStatus) =>
+    differsFromPageserver(status) ||
+    (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
+  const replicas = answersOf(observation).filter(({ status }) => !isOther(status));
   const end = replicas
     .map(({ status }) => (hasWal(status) ? status.flushLsn : INVALID_LSN))
     .reduce(maxLsn, pageserver.lowestLsn);
