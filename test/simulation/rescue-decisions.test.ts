@@ -243,3 +243,13 @@ test('a lost quorum and its rescue ask the storage controller once for each time
     expect(untilPlanned).toBeGreaterThanOrEqual(it.timelines.length);
     expect(asked.length).toBeLessThanOrEqual(it.timelines.length);
   }));
+
+test.each([false, true])('a plan says whether its survivor was compared (digests fail: %s)', async (hidesBytes) => {
+  await hour({ ...TYPICAL, timelines: 1, hidesBytes }, async (it) => {
+    await it.stopComputes();
+    it.strike([2, 3]);
+    await it.untilPlanned();
+    const { survivor, isUnproven = false } = it.entryOf(it.timelines[0]!)!;
+    expect([survivor, isUnproven]).toEqual([1, hidesBytes]);
+  });
+});

@@ -4,6 +4,7 @@ import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { hasLastWriter } from './last-commits.ts';
 import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
+import { isUnproven } from './source.ts';
 
 // Parses a person's decision about a rescue, and compares it with the plan. Also says when a rescue may begin without a person.
 
@@ -96,6 +97,8 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     plan.refusal === undefined &&
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&
+    // Only a person may let the pageserver read WAL that is not proven to continue its own.
+    !(isUnproven(input, plan) && plan.lsn > plan.pageserverLsn) &&
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
     lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&

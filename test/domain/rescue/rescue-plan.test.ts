@@ -268,12 +268,15 @@ test('a branch point behind the position is a known loss, for which a person is 
   expect([plan.lostBranches, lostBytesOf(plan), needsNobody]).toEqual([['young'], 400n, false]);
 });
 
+const PROVEN = changed(at(1_200), { sharedCommit: { continuity: 'Yes', lsn: 900n, askedLsn: 1_000n } });
+
 test.each<[string, Answers, object, boolean]>([
-  ['a survivor with every commit', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_200n }, true],
+  ['a survivor with every commit', { ...ALL_LOST, 1: PROVEN }, { committedLsn: 1_200n }, true],
+  ['a survivor that the pageserver has read to its end', { ...ALL_LOST, 1: at(1_000) }, { committedLsn: 1_000n }, true],
   ['a pageserver with every commit', ALL_LOST, { committedLsn: 1_000n }, true],
-  ['a commit that neither has', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_201n }, false],
+  ['a commit that neither has', { ...ALL_LOST, 1: PROVEN }, { committedLsn: 1_201n }, false],
   ['a pageserver that other safekeepers feed', ALL_LOST, { positionUnmovedMs: 0 }, false],
-  ['a member that is away', { 1: at(1_200), 2: LOST, 3: SILENT }, {}, false],
+  ['a member that is away', { 1: PROVEN, 2: LOST, 3: SILENT }, {}, false],
   ['no pageserver', { ...ALL_LOST, 1: at(1_200) }, { pageserver: { kind: 'NotConfigured' } }, false],
   ['disks that may still return', ALL_LOST, { sinceMs: 55_000 }, false],
   ['recoveries that wait for approval', ALL_LOST, { policy: { mode: 'Propose' } }, false],

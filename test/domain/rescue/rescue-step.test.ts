@@ -333,4 +333,9 @@ describe("a replica that fits the baseline, and is compared with the pageserver'
     expect(planned('Unknown')).toEqual([1n, true]);
     expect(planned('No')).toEqual([undefined, false]);
   });
+
+  test('is given to the pageserver by autoRescue only if it has that commit', () => {
+    const known = { baseline: recordOf(written(900, [3, 100])) };
+    expect(['Yes', 'Unknown'].map((each) => situation(compared(each), known).needsNobody)).toEqual([true, false]);
+  });
 });
