@@ -51,6 +51,7 @@ export async function observe(
   const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
   const corrected = () => withTombstones(reads, record.memberFacts, record.positions.baseline);
   await askWhetherDeleted(context, corrected(), signal);
+  const disowned = await findDisowned(context, reads, signal);
   const hashed = await withFingerprints(context, corrected(), signal);
   const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
   const observation = await followLosses(context, compared, signal);
@@ -59,7 +60,7 @@ export async function observe(
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
   const checked =
     known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
-  return { ...context, observation, readAtMs: startedMs, ingested: checked };
+  return { ...context, observation, readAtMs: startedMs, ingested: checked, disowned };
 }
 
 async function read(
@@ -211,6 +212,23 @@ async function askWhetherDeleted(
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
       : (await ownership.of(holder, timeline, sinceMs, signal, 'Existence')) === 'Deleted';
   if (isDeleted) record.learnDeletion(lacking, 'Controller');
+}
+
+/**
+ * The member whose repair has failed because the storage controller reports the timeline as deleted. `restore` asks the controller before
+ * each copy, but the operator does so only for lost replicas. Without this question it would restart the pod again and again.
+ */
+async function findDisowned(
+  { cluster: { ownership, repairOutlooks }, record, timeline, clock }: ReconcileContext,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<SafekeeperId | undefined> {
+  const id = [...reads.keys()].find((each) => {
+    const { backoff } = repairOutlooks.of(each);
+    return backoff?.result === 'Failed' && backoff.timelines.includes(record.name.key);
+  });
+  if (ownership === undefined || id === undefined) return undefined;
+  return (await ownership.of(id, timeline, clock.monotonicMs(), signal, 'Existence')) === 'Deleted' ? id : undefined;
 }
 
 /**

@@ -53,6 +53,8 @@ export interface Observed extends ReconcileContext {
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
+  /** A member whose repair has failed, and for which the storage controller has just reported the timeline as deleted. */
+  readonly disowned?: SafekeeperId | undefined;
 }
 
 /** The result of the planning step of a reconcile: the plan's input, the plan, and the actions to carry out. */

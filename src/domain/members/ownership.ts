@@ -20,6 +20,17 @@ export function askController({ evidence: { ownership } }: PlanInput, lost: Repl
   return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };
 }
 
+/** The plan if the storage controller has reported the timeline as deleted; otherwise undefined. */
+export function planDisowned({ evidence: { ownership } }: PlanInput): Plan | undefined {
+  if (ownership === 'NotConfigured' || ![...ownership.values()].includes('Deleted')) return undefined;
+  return blocked(
+    'TimelineDeleted',
+    'The storage controller reports that the tenant does not have this timeline any more. It is not restored.',
+    undefined,
+    { kind: 'DeletedAtController' },
+  );
+}
+
 /** The plan if the storage controller's response forbids restoring the lost replica; otherwise undefined. */
 export function controllerObjection(
   input: PlanInput,
@@ -40,12 +51,7 @@ export function controllerObjection(
         'DeleteObject',
       );
     case 'Deleted':
-      return blocked(
-        'TimelineDeleted',
-        'The storage controller reports that the tenant does not have this timeline any more. It is not restored.',
-        undefined,
-        { kind: 'DeletedAtController' },
-      );
+      return planDisowned(input);
     case 'NoAnswer':
       return wait(
         'WaitingForWitnesses',

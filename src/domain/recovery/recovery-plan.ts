@@ -24,7 +24,7 @@ import {
   planPendingMembership,
   planUnfinishedChange,
 } from '../members/membership-change.ts';
-import { askController, controllerObjection } from '../members/ownership.ts';
+import { askController, controllerObjection, planDisowned } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import { describeInterruption, isSurvivorDecision, makeProposal, survivorDecision } from './proposal.ts';
 import {
@@ -172,7 +172,10 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
     return planUnfinishedChange(input, members) ?? planStuck(input, replicas, members) ?? { kind: 'Settled' };
   }
   const special =
-    planDeletion(input, members, replicas) ?? planConflict(input) ?? planWithoutFence(input, members, replicas);
+    planDeletion(input, members, replicas) ??
+    planDisowned(input) ??
+    planConflict(input) ??
+    planWithoutFence(input, members, replicas);
   if (special !== undefined) return special;
   if (hasNoQuorum(input, members, replicas))
     return planSealedBesideSurvivor(input, members, replicas) ?? planQuorumLost(input, members, replicas);
