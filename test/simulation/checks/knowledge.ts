@@ -29,6 +29,11 @@ export interface Known {
   storedGeneration: number;
   /** Members that went back, and have not had all data for a scan since. */
   suspects: readonly number[];
+  /**
+   * Members of which nothing shows whether they lag or have lost WAL, until they catch up: suspects, and those that lagged beside one.
+   * Volumes often go back together.
+   */
+  doubted: readonly number[];
   /** Members that were out of the list before they were ever seen, and have not caught up since. */
   overlooked: readonly number[];
   /** Of the `acknowledged` WAL a majority has shown only so much, after a rollback that nothing exposed. */
@@ -75,6 +80,7 @@ export class Knowledge {
         storedGeneration: 0,
         generation: 0,
         suspects: [],
+        doubted: [],
         overlooked: [],
         holderCount: 0,
         highestFence: 0,
@@ -201,6 +207,9 @@ export class Knowledge {
     known.suspects = members.filter(
       (id) => hasGoneBack(world, timeline, id) || (known.suspects.includes(id) && !hasHealed),
     );
+    const lags = (id: number) =>
+      (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
+    known.doubted = members.filter((id) => lags(id) && (known.suspects.length > 0 || known.doubted.includes(id)));
     const isOnAll = neon.safekeepers.length === members.length && members.length <= 3;
     const isEvident =
       isOnAll ||
@@ -216,8 +225,6 @@ export class Knowledge {
       known.members = members;
 
     // What the others have committed meanwhile is expected of it, too.
-    const lags = (id: number) =>
-      (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
     known.overlooked = members.filter(
       (id) => (world.unlisted.has(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
     );

@@ -51,9 +51,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (podless) return yield { kind: 'a safekeeper does not start', detail: `${podless.id}: ${resources.describe()}` };
 
   const isSealed = (timeline: Timeline) => world.inService.some(({ seals }) => seals.has(timeline));
-  for (const timeline of neon.liveTimelines.filter(
-    (each) => canHeal(world, each) && !isStillHollow(world, knowledge, each),
-  )) {
+  for (const timeline of neon.liveTimelines.filter((each) => canHeal(world, each) && !isStillHollow(knowledge, each))) {
     const found = (kind: string): Finding => ({
       kind,
       detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)}`,
@@ -162,10 +160,9 @@ function lacksSurvivorsTail(world: World, timeline: Timeline): boolean {
   );
 }
 
-/** A member that was refilled unseen, and lags now, cannot show that it has all that it had acknowledged. */
-export function isStillHollow({ neon }: World, knowledge: Knowledge, timeline: Timeline): boolean {
-  const lags = (id: number) => (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
-  return timeline.compute === undefined && knowledge.of(timeline).suspects.some(lags);
+/** A member that may have gone back, and lags now, cannot show that it has all that it had acknowledged. Only a compute changes that. */
+export function isStillHollow(knowledge: Knowledge, timeline: Timeline): boolean {
+  return timeline.compute === undefined && knowledge.of(timeline).doubted.length > 0;
 }
 
 /** Where the product is meant to stop. A history goes on after a person has followed the advice. */

@@ -75,7 +75,7 @@ export class Referee {
         hasDiskFromBeforeSeeds(world, timeline) ||
         // Until a rescue ends, a compute from before the loss cannot commit on its seeds.
         isUnderWay(rescueOf(world, timeline)) ||
-        isStillHollow(world, knowledge, timeline),
+        isStillHollow(knowledge, timeline),
     );
     if (count <= endangered.length) return;
     const assuming = premisesOfCalm(world, knowledge);

@@ -73,7 +73,8 @@ export class Safety {
         spells.track(`${timeline.name} may not go to ${id}`, isPaused || !isAllowed);
       }
       const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
-      const isSuspect = this.knowledge.of(timeline).suspects.length > 0 || isUnderWay(rescueOf(world, timeline));
+      const { suspects, doubted } = this.knowledge.of(timeline);
+      const isSuspect = suspects.length + doubted.length > 0 || isUnderWay(rescueOf(world, timeline));
       const isComplete = hasAllData(world, timeline) && !hasDiskFromBeforeSeeds(world, timeline);
       spells.track(`${timeline.name} needs no fence`, isComplete && !isStuck && !isSuspect);
       this.lately.note(`${timeline.name} is nowhere`, !world.inService.some((each) => each.replica(timeline)));
