@@ -16,7 +16,7 @@ import {
 import { type DiskStep, planNewDisk, whyIndispensable } from '../protection/nodes/new-disk-plan.ts';
 import { isWrite, takeStep } from '../protection/nodes/new-disk-steps.ts';
 import { homeOf } from '../protection/nodes/placement.ts';
-import { whyCommandDoubts } from '../protection/nodes/successor-problem.ts';
+import { whyCommandDoubts } from '../protection/nodes/next-pod-problem.ts';
 import { isUp, nodeOfVolume } from '../protection/pods/nodes.ts';
 import { readView } from '../protection/pods/read-view.ts';
 import { findCluster } from './find.ts';
@@ -65,7 +65,7 @@ export async function giveNewDisk(session: Session, id: number, flags: NewDiskOp
     await store(orderOf(others));
     throw refused(`${last.why}. Claim ${disk.claim} was not deleted`);
   }
-  if (last.kind === 'Done' || (last.kind === 'Await' && last.what === 'Successor')) return;
+  if (last.kind === 'Done' || (last.kind === 'Await' && last.what === 'NextPod')) return;
   const problem =
     last.kind === 'Hold' ? last.why : `claim ${disk.claim} is not replaced after ${STEPS_TIMEOUT_MS / 1_000} s`;
   throw new Failure('DeadlineExceeded', `${problem}: run the command again to go on`);
@@ -162,7 +162,7 @@ async function readFacts(
     volume,
     outage: view.status.protection?.outages?.find(({ safekeeper }) => safekeeper === id),
     decided: disk ?? (claim === undefined && earlier?.claim === name ? earlier : undefined),
-    successorProblem: whyCommandDoubts(view, surroundings.next),
+    nextPodProblem: whyCommandDoubts(view, surroundings.next),
     nowMs: clock.wallTimeMs(),
   };
 }

@@ -5,7 +5,7 @@ import { commandOf, describeAdvice } from '../domain/advice.ts';
 import { unlessForbidden } from '../protection/api-calls.ts';
 import { blockersOf, type GateView } from '../protection/disruptions/gate.ts';
 import { obstaclesAt } from '../protection/disruptions/stranding.ts';
-import { doubtAboutSuccessor } from '../protection/disruptions/successor-rules.ts';
+import { doubtAboutNextPod } from '../protection/disruptions/next-pod-rules.ts';
 import { takeTurn } from '../protection/disruptions/turn.ts';
 import { readOwners } from '../protection/pods/workloads.ts';
 import { readSites } from '../protection/proofs/site.ts';
@@ -102,7 +102,7 @@ async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {
   const losesData = !isPersistent({ ok: true, value: layout });
   const warnings = [
     losesData ? `The data of ${what} will be deleted with it.` : [],
-    doubtAboutSuccessor(view)?.message ?? [],
+    doubtAboutNextPod(view)?.message ?? [],
     isRunning || losesData ? await requireOperator(session) : [],
     obstaclesAt(view, pod)?.map(({ message }) => `The pod may not come back: ${message}.`) ?? [],
   ].flat();

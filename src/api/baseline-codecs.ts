@@ -1,7 +1,7 @@
 import { formatTimestamp } from '../base/clock.ts';
 import { DIGEST_HEX_DIGITS, type Fingerprint, WINDOW_BYTES } from '../domain/fingerprint.ts';
 import { TERMS_MAX } from '../domain/history/history.ts';
-import type { ReplacedSpan } from '../domain/history/record.ts';
+import type { ReplacedSpan } from '../domain/history/baseline.ts';
 import { formatLsn, type Lsn, lsn, parseLsn } from '../domain/lsn.ts';
 import { type Generation, generation } from '../domain/membership.ts';
 import { parseTerm, type Term, term, type TermLsn } from '../domain/term.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Baseline } from '../domain/history/record.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
 import {
   BYTES,
   type Codec,

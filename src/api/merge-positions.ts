@@ -1,4 +1,4 @@
-import type { Baseline } from '../domain/history/record.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
 import { INVALID_LSN, maxLsn } from '../domain/lsn.ts';
 import type { Positions } from '../domain/replicas/timeline-facts.ts';
 import { type FieldName, ROWS } from './baseline-fields.ts';

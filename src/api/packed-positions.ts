@@ -1,7 +1,7 @@
 import type { SafekeeperId } from '../domain/ids.ts';
 import { lsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
-import type { Baseline } from '../domain/history/record.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
 import { completeBaseline, type KnownPosition, type Positions } from '../domain/replicas/timeline-facts.ts';
 import { term } from '../domain/term.ts';
 import { ROWS } from './baseline-fields.ts';

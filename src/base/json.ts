@@ -57,6 +57,6 @@ function refused(problem: string): Failure {
   return new Failure('InvalidJson', `the JSON ${problem}`, { retry: 'never' });
 }
 
-export function isRecord(value: unknown): value is Record<string, unknown> {
+export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

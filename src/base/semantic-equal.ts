@@ -1,4 +1,4 @@
-import { isRecord } from './json.ts';
+import { isObject } from './json.ts';
 
 /**
  * Whether two JSON values mean the same to the API server. The order of fields does not matter, and a field that is
@@ -9,7 +9,7 @@ export function semanticEqual(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) && Array.isArray(b)) {
     return a.length === b.length && a.every((item, index) => semanticEqual(item, b[index]));
   }
-  if (!isRecord(a) || !isRecord(b)) return false;
+  if (!isObject(a) || !isObject(b)) return false;
   return (
     Object.keys(a).every((name) => semanticEqual(a[name], b[name])) &&
     Object.keys(b).every((name) => Object.hasOwn(a, name) || isAbsent(b[name]))

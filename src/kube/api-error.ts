@@ -1,5 +1,5 @@
 import { Failure, type Retry } from '../base/failure.ts';
-import { isRecord, parseJson } from '../base/json.ts';
+import { isObject, parseJson } from '../base/json.ts';
 
 /**
  * An unsuccessful response of the API server. `reason` comes from its Status object (`NotFound`, `AlreadyExists`,
@@ -49,7 +49,7 @@ export function apiErrorFromBody(code: number, body: string, what: string, retry
 
 /** Parses the Status object in a watch's ERROR message. */
 export function apiErrorFromStatus(status: unknown, what: string): KubeApiError {
-  const record = isRecord(status) ? status : undefined;
+  const record = isObject(status) ? status : undefined;
   const code = typeof record?.code === 'number' ? record.code : 500;
   const reason = textOf(record, 'reason') ?? reasonOf(code);
   return new KubeApiError(code, reason, `${what}: ${textOf(record, 'message') ?? reason}`, secondsOf(record));
@@ -63,7 +63,7 @@ export function parseRetryAfterMs(header: unknown): number | undefined {
 function parseStatus(body: string): Record<string, unknown> | undefined {
   try {
     const parsed: unknown = parseJson(body);
-    return isRecord(parsed) ? parsed : undefined;
+    return isObject(parsed) ? parsed : undefined;
   } catch {
     return undefined;
   }
@@ -76,8 +76,8 @@ function textOf(status: Record<string, unknown> | undefined, field: string): str
 
 function causesOf(status: Record<string, unknown> | undefined): ApiErrorCause[] {
   const details = status?.details;
-  const causes = isRecord(details) && Array.isArray(details.causes) ? (details.causes as unknown[]) : [];
-  return causes.filter(isRecord).map((cause) => ({
+  const causes = isObject(details) && Array.isArray(details.causes) ? (details.causes as unknown[]) : [];
+  return causes.filter(isObject).map((cause) => ({
     reason: textOf(cause, 'reason') ?? '',
     field: textOf(cause, 'field') ?? '',
   }));
@@ -85,7 +85,7 @@ function causesOf(status: Record<string, unknown> | undefined): ApiErrorCause[] 
 
 function secondsOf(status: Record<string, unknown> | undefined): number | undefined {
   const details = status?.details;
-  const seconds = isRecord(details) ? details.retryAfterSeconds : undefined;
+  const seconds = isObject(details) ? details.retryAfterSeconds : undefined;
   return typeof seconds === 'number' && seconds > 0 ? seconds * 1_000 : undefined;
 }
 

@@ -24,7 +24,7 @@ import { type ClusterView, idOf, isLabelled, isServing, neededIds, needsPermissi
 import { learnIdentities, withoutSpentDecisions } from './pods/identities.ts';
 import { findRestore, readsRoster } from './pods/layout.ts';
 import { readView } from './pods/read-view.ts';
-import { successorOf } from './pods/successor.ts';
+import { nextPodOf } from './pods/next-pod.ts';
 import { type Owners, readOwners, selectOwners } from './pods/workloads.ts';
 import { followRefusal, overruleByRealPods } from './proofs/real-pods.ts';
 import { EvictionProbe, type EvictionWebhook } from './proofs/eviction-probe.ts';
@@ -141,7 +141,7 @@ export class Observer {
       mayRestart: cluster?.isPaused === false,
       wantedRepairs: cluster?.repairs(crashingIds(view)) ?? new Map(),
     };
-    return { ...observed, ...(await this.readSuccessors(round, observed)) };
+    return { ...observed, ...(await this.readNextPods(round, observed)) };
   }
 
   /**
@@ -212,7 +212,7 @@ export class Observer {
     return nowMs - this.repair.seenAtMs;
   }
 
-  private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
+  private async readNextPods(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, rehearsals, namespace } = observed;
     // If a pod may soon be restarted, read the pods' nodes and volumes. The restart waits until these objects show that the new pod could
@@ -250,7 +250,7 @@ export class Observer {
     const input = pods.map((pod) => [
       pod.metadata.uid,
       pod.spec.nodeName,
-      successorOf(pod, owners.get(pod)?.workload).spec,
+      nextPodOf(pod, owners.get(pod)?.workload).spec,
     ]);
     const read = (lifetimeMs: number) =>
       this.recent.sites.get(input, lifetimeMs, () => readSites(this.options.client, observed, pods, signal));

@@ -1,6 +1,6 @@
 import type { TenantTimelineId } from '../domain/ids.ts';
 import { type Lsn, minLsn, SEGMENT_BYTES } from '../domain/lsn.ts';
-import type { Baseline } from '../domain/history/record.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
 import { mayContinue, soundEndOf } from '../domain/rescue/partial-segments.ts';
 import { type Seed, seedSettings } from '../domain/rescue/seed.ts';
 import { type PartialUpload, readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';

@@ -2,7 +2,7 @@ import { CsvError, parse as parseCsv } from 'csv-parse/sync';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import { startDeadline } from '../base/deadline.ts';
 import { badUsage, whyUnusable } from '../base/failure.ts';
-import { isRecord, parseJson } from '../base/json.ts';
+import { isObject, parseJson } from '../base/json.ts';
 import { limits } from '../base/limits.ts';
 import { isSet } from '../base/text.ts';
 import { readInput } from '../disk/read-texts.ts';
@@ -199,13 +199,13 @@ function fromJson(text: string, source: string): TenantTimelineId[] {
     const own = fromItem(value);
     if (own !== undefined) count++;
     if (own === undefined && Array.isArray(value)) return value.flatMap((item) => find(item, isListed));
-    if (isRecord(value) && value.kind === CLUSTER_RESOURCE.kind) return [];
-    const fields = isRecord(value) ? Object.entries(value) : [];
+    if (isObject(value) && value.kind === CLUSTER_RESOURCE.kind) return [];
+    const fields = isObject(value) ? Object.entries(value) : [];
     const lists = fields.filter(([name, field]) => LIST_FIELDS.has(name) && Array.isArray(field));
     if (own !== undefined) return [own, ...lists.flatMap(([, list]) => find(list, true))];
     if (lists.length === 0 && (isListed || findColumns(fields.map(([name]) => name)) !== undefined))
       throw badUsage(`${source}: item ${count + 1} must have tenant_id and timeline_id, of 32 hex digits each`);
-    if (isRecord(value) && isCutShort(value)) throw badUsage(`${source} holds only the beginning of a list`);
+    if (isObject(value) && isCutShort(value)) throw badUsage(`${source} holds only the beginning of a list`);
     return fields.flatMap(([name, field]) =>
       typeof field === 'object'
         ? find(
@@ -223,14 +223,14 @@ function fromJson(text: string, source: string): TenantTimelineId[] {
  * all missing timelines.
  */
 function isCutShort({ metadata, lacking, refused, failed, untried }: Readonly<Record<string, unknown>>): boolean {
-  if (isRecord(metadata) && isSet(metadata.continue)) return true;
+  if (isObject(metadata) && isSet(metadata.continue)) return true;
   return Array.isArray(lacking) && lacking.length < Number(refused) + Number(failed) + Number(untried);
 }
 
 function fromItem(item: unknown): TenantTimelineId | undefined {
   if (typeof item === 'string') return parseTypedTimeline(...onlyPair(item));
   if (Array.isArray(item)) return item.length === 2 ? parseTypedTimeline(item[0], item[1]) : undefined;
-  if (!isRecord(item)) return undefined;
+  if (!isObject(item)) return undefined;
   const [columns, values] = [findColumns(Object.keys(item)), Object.values(item)];
   if (columns === undefined) return fromItem(item.spec);
   return parseTypedTimeline(values[columns.tenant], values[columns.timeline]);

@@ -17,7 +17,7 @@ import { knownMembers } from '../domain/members/known-members.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import { hasMoreThanIsLeft, whyOutdated } from '../domain/start/outdated.ts';
-import type { Baseline } from '../domain/history/record.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
 import { isRelayFrom, isSeed, objectionToSeed, type Seed } from '../domain/rescue/seed.ts';
 import { REMOTE_WAL_UNREADABLE } from '../domain/start/restore-failure.ts';
 import type { TimelineOutcome } from './outcome.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../src/api/baseline-fields.ts';
 import { mergePositions } from '../../src/api/merge-positions.ts';
 import { packPositions, unpackPositions } from '../../src/api/packed-positions.ts';
-import type { Baseline } from '../../src/domain/history/record.ts';
+import type { Baseline } from '../../src/domain/history/baseline.ts';
 import { completeBaseline } from '../../src/domain/replicas/timeline-facts.ts';
 
 // Mostly small numbers, so that two baselines often agree in a field.

@@ -1,8 +1,8 @@
 import { historyOf, type Log, relate } from '../../src/domain/history/history.ts';
-import { baselineFrom } from '../../src/domain/history/record.ts';
+import { baselineFrom } from '../../src/domain/history/baseline.ts';
 import type { Lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
-import { judgeByBaseline } from '../../src/domain/replicas/baseline.ts';
+import { judgeByBaseline } from '../../src/domain/replicas/by-baseline.ts';
 import { isWitness, type Replica } from '../../src/domain/replicas/replica-state.ts';
 
 // Three members, leaders that are elected and die at any moment, and an operator that reads any member at any time. The shipped

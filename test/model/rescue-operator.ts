@@ -1,7 +1,7 @@
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer } from '../../src/domain/observation.ts';
 import { EMPTY_MEMORY, remember } from '../../src/domain/recovery/recovery-memory.ts';
-import { judgeByBaseline } from '../../src/domain/replicas/baseline.ts';
+import { judgeByBaseline } from '../../src/domain/replicas/by-baseline.ts';
 import { isWitness, judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { planRescue, type RescueInput } from '../../src/domain/rescue/rescue-plan.ts';
 import { nextRescueStep } from '../../src/domain/rescue/rescue-step.ts';

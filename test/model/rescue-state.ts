@@ -1,4 +1,4 @@
-import type { Baseline } from '../../src/domain/history/record.ts';
+import type { Baseline } from '../../src/domain/history/baseline.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import type { Lsn } from '../../src/domain/lsn.ts';
 import type { Rescue } from '../../src/domain/rescue/rescue.ts';

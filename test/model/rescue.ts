@@ -1,5 +1,5 @@
 import { storeRescue } from '../../src/api/stored-rescue.ts';
-import type { Baseline } from '../../src/domain/history/record.ts';
+import type { Baseline } from '../../src/domain/history/baseline.ts';
 import { awaitsCompute } from '../../src/domain/rescue/rescue.ts';
 import { knock } from './rescue-computes.ts';
 import { operate, saysSafe } from './rescue-operator.ts';

@@ -46,7 +46,7 @@ test.each<[string, GateView, string]>([
   ],
   ['an unread node', { ...healthy, sites: undefined }, 'Adopt Rollout Repair Request'],
   ['data on no volume', withoutVolume, 'Adopt Repair Request NewVolume'],
-  ['a refused successor', admitted({ kind: 'PodRefused' }), 'Adopt Rollout Repair Request NewVolume'],
+  ['a refused next pod', admitted({ kind: 'PodRefused' }), 'Adopt Rollout Repair Request NewVolume'],
   ['a webhook that is not called', admitted({ kind: 'NotInjected' }), 'Adopt Repair Request NewVolume'],
   ['a forbidden dry run', admitted({ kind: 'NotAllowed' }), 'Adopt'],
   ['a dry run that has not ended', admitted(undefined), 'Adopt Rollout Repair'],

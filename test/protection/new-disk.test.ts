@@ -11,7 +11,7 @@ import { type ClusterView, neededIds } from '../../src/protection/pods/cluster-v
 import { findRestore } from '../../src/protection/pods/layout.ts';
 import { type Node, ZONE } from '../../src/protection/pods/nodes.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
-import { awaitedClaims, isFitSuccessor } from '../../src/protection/pods/steering.ts';
+import { awaitedClaims, isFitNextPod } from '../../src/protection/pods/steering.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
@@ -109,7 +109,7 @@ function factsWith({
     classes: [LOCAL],
     next: PENDING,
   };
-  const own = { id: 3, claim: CLAIM, volume: VOLUME, outage: OUTAGE, decided: undefined, successorProblem: undefined };
+  const own = { id: 3, claim: CLAIM, volume: VOLUME, outage: OUTAGE, decided: undefined, nextPodProblem: undefined };
   return { view, operator, nowMs, ...around, ...own, ...rest };
 }
 
@@ -124,7 +124,7 @@ const refusal = (why: string) => expect.objectContaining({ kind: 'Refuse', why: 
 const accepting = (reason: string) => ({ protection: { injectRestore: true, acceptedFindings: [reason] } });
 
 describe('the decision', () => {
-  test('keeps the successor off the other safekeepers, with a claim that is tied to no volume, node or snapshot', () => {
+  test('keeps the new pod off the other safekeepers, with a claim that is tied to no volume, node or snapshot', () => {
     const disk = decision();
     expect(disk).toMatchObject({ podUid: 'uid-3', claimUid: 'old', avoidNodes: ['node-1', 'node-2'], avoidZones: [] });
     expect(disk.emptyClaim).not.toMatch(/old-volume|node-3|snapshot/);
@@ -172,7 +172,7 @@ describe('the decision', () => {
     ['no replica to spare', { status: { maintenance: { allowed: false, holding: 1, heldBy: [], needed: [1, 2, 3] } } }],
     ['has not read the timelines', { status: { maintenance: undefined } }],
     ['timelines are missing', { status: { missing: { count: 1, names: [] } } }],
-    ['no restore', { successorProblem: 'no restore' }],
+    ['no restore', { nextPodProblem: 'no restore' }],
     ['no ready node can take', { classes: [STATIC] }],
     ['Add a node', { nodes: nodesWith(nodeNamed('spare', { spec: { unschedulable: true } })) }],
     ['Add a node', { classes: [STATIC], volumes: [volumeOn('beside', 'node-1')] }],
@@ -290,7 +290,7 @@ describe('the steps', () => {
     ['the claim needs a moment', { claim: ENDING, pods: [] }, { kind: 'Await', what: 'Release' }],
     ['a new one is created', { claim: undefined, pods: [fit] }, { kind: 'CreateClaim' }],
     ['not for a pod without restore', { claim: undefined, pods: [PENDING] }, { kind: 'DeletePod', pod: PENDING }],
-    ['the new claim is never deleted', { claim: FRESH, pods: [fit] }, { kind: 'Await', what: 'Successor' }],
+    ['the new claim is never deleted', { claim: FRESH, pods: [fit] }, { kind: 'Await', what: 'NextPod' }],
     ['nor its pod', { claim: FRESH, pods: [scheduled] }, { kind: 'Done' }],
   ])('%s', (_, changes, step) => {
     expect(planNewDisk(factsWith({ decided, volume: RETAINED, ...changes }))).toMatchObject(step);
@@ -310,10 +310,10 @@ describe('the steps', () => {
     expect(next.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms).toEqual(
       nodeSelectorTerms.map((term) => ({ ...term, matchFields })),
     );
-    expect([isFitSuccessor(next, decided), admitted(viewWith(), pod(1)).spec.affinity]).toEqual([true, undefined]);
+    expect([isFitNextPod(next, decided), admitted(viewWith(), pod(1)).spec.affinity]).toEqual([true, undefined]);
   });
 
-  test('the successor gets restore although that is withheld, and must not miss the webhook', () => {
+  test('the new pod gets restore although that is withheld, and must not miss the webhook', () => {
     const protection = { ...NOTHING_YET, withheld: { reason: 'ImageNotPullable' } };
     expect(findRestore(admitted(viewWith({ status: { protection } })))).toBeDefined();
     for (const pods of [[OLD_POD], [], [fit]]) expect(awaitedClaims(viewWith({ pods }), nowMs)).toEqual(['data-sk-2']);

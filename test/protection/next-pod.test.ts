@@ -137,7 +137,7 @@ function planned(
   } as unknown as Observed);
 }
 
-test('a failure of restore holds for a successor that gets the same image from a mirror', () => {
+test('a failure of restore holds for a next pod that gets the same image from a mirror', () => {
   const failure = { reason: 'PostgresVersionUnknown', message: 'Postgres 19', count: 1, timelines: [] };
   const ended = { terminated: { exitCode: 0, message: JSON.stringify({ restored: 0, bytes: 0, failure }) } };
   const expectedWith = (image: string) => {
@@ -271,7 +271,7 @@ describe('a pod is not restarted when', () => {
     ['its node is full', { ...room, neighbours: [pod(3, needing('1'))] }, large, /too little free cpu/],
     ['its claim would go with it', { claims: deleted }, {}, /PVC data-sk-2 is being deleted/],
     ['its Secret is gone', { missingReference: 'Secret s3' }, {}, /without Secret s3/],
-    ['its successor is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would refuse the new pod/],
+    ['its next pod is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would refuse the new pod/],
     // A rollout may be meant to move it.
     ['its volume may not move', { nodes: [cordoned] }, {}, undefined],
     ['another pod waits for its place', { ...room, unscheduled: [waiting] }, large, undefined],

@@ -12,7 +12,7 @@ import { type DiskFacts, readDisk, readSurroundings } from '../../src/protection
 import { planNewDisk } from '../../src/protection/nodes/new-disk-plan.ts';
 import { isWrite, takeStep } from '../../src/protection/nodes/new-disk-steps.ts';
 import { type Pod, PODS } from '../../src/protection/pods/pod.ts';
-import { isFitSuccessor } from '../../src/protection/pods/steering.ts';
+import { isFitNextPod } from '../../src/protection/pods/steering.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { runBuilt } from '../support/cli/run-built.ts';
 import { PATIENCE_MS } from '../support/eventually.ts';
@@ -136,7 +136,7 @@ describe.skipIf(!hasKubectl)('the volume of a node that is gone', () => {
         decided,
         outage: { safekeeper: 3, state: 'NotReady', since: SINCE, silentSince: SINCE },
         operator: { delayMs: 1, heldBy: undefined },
-        successorProblem: undefined,
+        nextPodProblem: undefined,
         nowMs: Date.now(),
       };
     }
@@ -160,6 +160,6 @@ describe.skipIf(!hasKubectl)('the volume of a node that is gone', () => {
     const sent = safekeeper(3, { nodeName: undefined });
     const { patch } = admit((await factsNow(first.disk)).view, sent, 'operator');
     const next = await kubectl('create -f - -o json', jsonPatch.applyPatch(sent, patch as Operation[]).newDocument);
-    expect([first.disk.avoidZones, isFitSuccessor(JSON.parse(next), first.disk)]).toEqual([['zone-1', 'zone-2'], true]);
+    expect([first.disk.avoidZones, isFitNextPod(JSON.parse(next), first.disk)]).toEqual([['zone-1', 'zone-2'], true]);
   });
 });

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
 import { INVALID_GENERATION } from '../../src/domain/membership.ts';
-import type { Baseline } from '../../src/domain/history/record.ts';
+import type { Baseline } from '../../src/domain/history/baseline.ts';
 import type { Seed } from '../../src/domain/rescue/seed.ts';
 import type { RestoreFailure } from '../../src/domain/start/restore-failure.ts';
 import { term } from '../../src/domain/term.ts';

@@ -92,14 +92,14 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'Hollow replicas': {
     edits: [
       ['domain/replicas/replica-state.ts', 'hollow !== undefined', 'false'],
-      stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
+      stub('replicas/by-baseline', 'judgeByBaseline', 'given[1]'),
     ],
     fails: '"Safe" is untrue',
     needs: ['rollBack', 'compute'],
   },
   'One history': {
     edits: [
-      stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
+      stub('replicas/by-baseline', 'judgeByBaseline', 'given[1]'),
       ['domain/replicas/replica-state.ts', 'before === undefined', 'true'],
     ],
     fails: '"Safe" is untrue',
@@ -236,7 +236,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['damageSeveral'],
   },
   'Two that lack a commit are hollow': {
-    edits: [['domain/replicas/baseline.ts', 'behind.length < witnessBound(voters.length)', 'true']],
+    edits: [['domain/replicas/by-baseline.ts', 'behind.length < witnessBound(voters.length)', 'true']],
     fails: 'a copy lacks commits',
     needs: ['rollBackBesideLaggard'],
   },

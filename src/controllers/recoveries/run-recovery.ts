@@ -24,7 +24,7 @@ import {
 } from './copy-check.ts';
 import { createUnwritten, pull, type PullOrder } from './pull.ts';
 import { type Observer, readLast } from './replica-reads.ts';
-import type { Baseline } from '../../domain/history/record.ts';
+import type { Baseline } from '../../domain/history/baseline.ts';
 
 /** Input of one recovery, fixed when it starts. */
 export interface RecoveryOrder extends Observer, PullOrder {

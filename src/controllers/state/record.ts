@@ -3,7 +3,7 @@ import { LRUCache } from 'lru-cache';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
-import type { Baseline } from '../../domain/history/record.ts';
+import type { Baseline } from '../../domain/history/baseline.ts';
 import {
   NO_POSITIONS,
   NO_MEMBER_FACTS,

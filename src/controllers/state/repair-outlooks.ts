@@ -29,7 +29,7 @@ export class RepairOutlooks {
 
   /** Why the safekeeper would not come back from a restart. */
   strandingOf(id: SafekeeperId): Blocker | undefined {
-    return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));
+    return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'NextPodRefused'].includes(reason));
   }
 
   /**

@@ -6,7 +6,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { needsSeeds } from '../../api/rescue.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { Baseline } from '../../domain/history/record.ts';
+import type { Baseline } from '../../domain/history/baseline.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';

@@ -1,7 +1,7 @@
 import { isBaselineOutdated } from '../../api/baseline-fields.ts';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { groupOf, NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
-import type { Baseline } from '../../domain/history/record.ts';
+import type { Baseline } from '../../domain/history/baseline.ts';
 import { committedOn, type Positions } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineRecord } from './record.ts';
 import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';

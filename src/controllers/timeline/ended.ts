@@ -6,7 +6,7 @@ import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import { readTooEarly } from '../../domain/replicas/replica-state.ts';
 import { UNLOADABLE_RETRY_MS } from '../state/losses.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
-import { recoveryEntry, recoveryRecord } from './status.ts';
+import { recoveryEntry, historyEntryOf } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
@@ -47,7 +47,7 @@ export function takeRecoveryResult({
   const { task } = tracking;
   if (task?.result === undefined) return undefined;
   const { result, intent, attempt } = task;
-  tracking.endTask(recoveryRecord(task, clock.wallTimeMs()));
+  tracking.endTask(historyEntryOf(task, clock.wallTimeMs()));
   const { recipient } = intent;
   switch (result.kind) {
     case 'Recovered':

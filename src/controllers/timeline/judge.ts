@@ -18,7 +18,7 @@ import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { soundEnd } from '../../domain/history/history.ts';
 import { givenUpUploadsEnd } from '../../domain/rescue/remote-history.ts';
-import { withReplacedEnd } from '../../domain/history/record.ts';
+import { withReplacedEnd } from '../../domain/history/baseline.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
 import { decisionInForce } from './decisions.ts';

@@ -241,7 +241,7 @@ const OUTCOMES = {
 } as const;
 
 /** The history entry for a recovery that has ended; undefined if the recovery had not really started. */
-export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryEntry | undefined {
+export function historyEntryOf(task: RecoveryTask, wallTimeMs: number): HistoryEntry | undefined {
   const { intent, donor, result, startedAtMs } = task;
   if (result === undefined || result.kind === 'Overtaken') return undefined;
   return {

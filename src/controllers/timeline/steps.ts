@@ -11,7 +11,7 @@ import type { Migration } from '../../domain/members/migration.ts';
 import type { Observation } from '../../domain/observation.ts';
 import type { PlanInput } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
-import type { Baseline } from '../../domain/history/record.ts';
+import type { Baseline } from '../../domain/history/baseline.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
 import { isUnderWay, type Rescue } from '../../domain/rescue/rescue.ts';
 import type { Seed } from '../../domain/rescue/seed.ts';

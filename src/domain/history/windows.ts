@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWal, writerAt } from './history.ts';
-import type { Baseline } from './record.ts';
+import type { Baseline } from './baseline.ts';
 
 // Chooses the ranges of WAL, called windows, that the operator has safekeepers hash, and compares the digests ("The
 // fingerprint" in docs/internals/histories.md).

@@ -1,6 +1,6 @@
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import type { Members } from './members.ts';
-import type { Baseline } from '../history/record.ts';
+import type { Baseline } from '../history/baseline.ts';
 import { isMember, NO_MEMBERSHIP, quorumSize } from '../membership.ts';
 import { type Answer, answersOf, type Observation, type Reading } from '../observation.ts';
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';

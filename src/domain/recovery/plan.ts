@@ -1,4 +1,4 @@
-import type { Baseline } from '../history/record.ts';
+import type { Baseline } from '../history/baseline.ts';
 import type { Fence } from './fence.ts';
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';

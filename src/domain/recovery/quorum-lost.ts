@@ -1,5 +1,5 @@
 import { nameAll } from '../../base/text.ts';
-import { isCreatedAgain } from '../replicas/baseline.ts';
+import { isCreatedAgain } from '../replicas/by-baseline.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { INITIAL_TERM } from '../term.ts';

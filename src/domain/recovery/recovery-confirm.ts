@@ -6,7 +6,7 @@ import { findDeleted, outdatedMembers } from '../members/membership-change.ts';
 import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers, setKey } from '../members/recovery-members.ts';
-import { type Baseline, withoutOldHorizons } from '../history/record.ts';
+import { type Baseline, withoutOldHorizons } from '../history/baseline.ts';
 import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 

@@ -1,11 +1,11 @@
-import { extendBaseline, judgeByBaseline } from '../replicas/baseline.ts';
+import { extendBaseline, judgeByBaseline } from '../replicas/by-baseline.ts';
 import {
   type Baseline,
   extendByCompute,
   followPageserver,
   withEarlierLoss,
   withoutOldHorizons,
-} from '../history/record.ts';
+} from '../history/baseline.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
 import type { Lsn } from '../lsn.ts';
 import { findOwedLsn, withForgottenCommits } from '../replicas/forgotten-commits.ts';
@@ -95,11 +95,11 @@ export function planRecovery(given: PlanInput): Planned {
     return { plan, members: undefined, replicas, baseline: input.baseline, donor: undefined };
   }
   const { members } = resolution;
-  const byRecord = judgeMembers(input, members);
-  const logs = byRecord.flatMap(({ status }) => status ?? []);
-  const conflict = findConflict(input.baseline, logs, hasWitnessBound(members, witnessesOf(byRecord)), input);
+  const asRead = judgeMembers(input, members);
+  const logs = asRead.flatMap(({ status }) => status ?? []);
+  const conflict = findConflict(input.baseline, logs, hasWitnessBound(members, witnessesOf(asRead)), input);
   if (conflict !== undefined) return planRecovery({ ...input, baseline: conflict });
-  const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
+  const judged = extendBaseline(input.baseline, asRead, input.wallTimeMs);
   const replicas = nameNotArrived(members, judged.replicas);
   const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
   // When a person has to approve the copy, the approval names one donor. So the choice of the donor must not rotate meanwhile.

@@ -3,7 +3,7 @@ import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
-import { type Baseline, baselineFrom } from '../history/record.ts';
+import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import {
   type Fork,
   forkBetween,

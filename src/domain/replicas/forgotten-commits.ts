@@ -5,7 +5,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { type Baseline, baselineFrom } from '../history/record.ts';
+import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 

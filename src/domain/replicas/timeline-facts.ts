@@ -1,5 +1,5 @@
-import { withAllMembers } from './baseline.ts';
-import { acceptLog, type Baseline, withReplacedEnd, withReplacedSpan } from '../history/record.ts';
+import { withAllMembers } from './by-baseline.ts';
+import { acceptLog, type Baseline, withReplacedEnd, withReplacedSpan } from '../history/baseline.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
 import { deletersOf } from '../members/deletion.ts';

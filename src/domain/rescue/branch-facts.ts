@@ -1,7 +1,7 @@
 import type { TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import type { Baseline } from '../history/record.ts';
+import type { Baseline } from '../history/baseline.ts';
 import { type Log, relate } from '../history/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
 import type { BranchPoint } from '../history/ingested.ts';

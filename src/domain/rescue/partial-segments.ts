@@ -1,5 +1,5 @@
 import { type Lsn, minLsn } from '../lsn.ts';
-import type { Baseline } from '../history/record.ts';
+import type { Baseline } from '../history/baseline.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import type { Seed } from './seed.ts';
 

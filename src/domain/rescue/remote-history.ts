@@ -1,5 +1,5 @@
 import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
-import type { Baseline } from '../history/record.ts';
+import type { Baseline } from '../history/baseline.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 

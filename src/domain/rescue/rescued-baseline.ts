@@ -1,5 +1,5 @@
 import { hasWal, relate, soundEnd } from '../history/history.ts';
-import { acceptLog, type Baseline } from '../history/record.ts';
+import { acceptLog, type Baseline } from '../history/baseline.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { NO_MEMBERSHIP } from '../membership.ts';
 import { answersOf } from '../observation.ts';

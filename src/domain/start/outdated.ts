@@ -1,8 +1,8 @@
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { answersOf, type Observation } from '../observation.ts';
-import { findContradiction } from '../replicas/baseline.ts';
-import type { Baseline } from '../history/record.ts';
+import { findContradiction } from '../replicas/by-baseline.ts';
+import type { Baseline } from '../history/baseline.ts';
 import { hasOverruledCommits } from '../replicas/conflict.ts';
 import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../history/history.ts';
 import { committedOn, type Positions } from '../replicas/timeline-facts.ts';

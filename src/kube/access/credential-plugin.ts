@@ -5,7 +5,7 @@ import type { KubeConfig, User } from '@kubernetes/client-node';
 import type { Clock } from '../../base/clock.ts';
 import { NEVER_ABORTED, startDeadline, untilAborted } from '../../base/deadline.ts';
 import { errorCode, Failure } from '../../base/failure.ts';
-import { isRecord, parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { isSet } from '../../base/text.ts';
 
@@ -122,7 +122,7 @@ async function askPlugin(
       ? parseJson(output)
       : (await import('yaml')).parse(output, { logLevel: 'error' });
     const { status } = credential as { status?: unknown };
-    if (isRecord(status) && (isSet(status.token) || isSet(status.clientCertificateData))) return status;
+    if (isObject(status) && (isSet(status.token) || isSet(status.clientCertificateData))) return status;
   } catch {
     // The output may contain a part of a token, so it is not quoted.
   }

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, dirname } from 'node:path';
 import { type Cluster, KubeConfig, loadYaml } from '@kubernetes/client-node';
 import { Failure, whyUnusable } from '../../base/failure.ts';
-import { isRecord } from '../../base/json.ts';
+import { isObject } from '../../base/json.ts';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
 import { decodeText } from '../../base/text.ts';
 import { completeUser, type KubeUser } from './kubeconfig-user.ts';
@@ -112,13 +112,13 @@ function withMissing<Named extends { readonly name: string }>(own: readonly Name
 
 /** Content of named entries in a kubeconfig, by name. */
 function contentByName(list: unknown, field: string): ReadonlyMap<unknown, unknown> {
-  const entries = Array.isArray(list) ? (list as unknown[]).filter(isRecord) : [];
+  const entries = Array.isArray(list) ? (list as unknown[]).filter(isObject) : [];
   return new Map(entries.map((entry) => [entry.name, entry[field]]));
 }
 
 /** Settings for credential plugins in the entry of a cluster. */
 function pluginConfigOf(cluster: unknown): unknown {
-  const extensions = isRecord(cluster) ? cluster.extensions : undefined;
+  const extensions = isObject(cluster) ? cluster.extensions : undefined;
   return contentByName(extensions, 'extension').get('client.authentication.k8s.io/exec');
 }
 
@@ -142,7 +142,7 @@ function readKubeconfig(file: string): Fields {
   // Only the first document counts, and of a repeated key the last value.
   const first = text.split(/^(?:---|\.\.\.)(?=\s|$)/m).find((document) => /^[ \t]*[^\s#%]/m.test(document));
   const content = loadYaml(first ?? '{}', { json: true });
-  if (!isRecord(content)) throw new Error('it is not a YAML mapping with clusters, users and contexts');
+  if (!isObject(content)) throw new Error('it is not a YAML mapping with clusters, users and contexts');
   return {
     'current-context': textOf(content['current-context']),
     users: entries(content.users, 'user', (user) => user),
@@ -159,9 +159,9 @@ function readKubeconfig(file: string): Fields {
 }
 
 function entries(list: unknown, field: string, complete: (fields: Fields) => Fields): Fields[] {
-  return (Array.isArray(list) ? list : []).filter(isRecord).map(({ name, [field]: fields }) => ({
+  return (Array.isArray(list) ? list : []).filter(isObject).map(({ name, [field]: fields }) => ({
     name: textOf(name) || UNNAMED,
-    [field]: complete(isRecord(fields) ? fields : {}),
+    [field]: complete(isObject(fields) ? fields : {}),
   }));
 }
 

@@ -2,7 +2,7 @@ import { accessSync, constants } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { KubeConfig, User } from '@kubernetes/client-node';
-import { isRecord } from '../../base/json.ts';
+import { isObject } from '../../base/json.ts';
 import { decodeText, isSet } from '../../base/text.ts';
 import { type PluginConfig, withPlugin } from './credential-plugin.ts';
 import { withOidcLogin } from './oidc-login.ts';
@@ -17,7 +17,7 @@ export interface KubeUser extends User {
 
 /** `raw` is the `user` of the same entry in the kubeconfig `file`. Its paths are relative to `directory`. */
 export function completeUser(user: User, raw: unknown, file: string, directory: string): KubeUser {
-  const entry = isRecord(raw) ? raw : {};
+  const entry = isObject(raw) ? raw : {};
   const complete = { ...user, password: user.password ?? '', impersonation: impersonationOf(entry) };
   // Like kubectl, run no plugin and no login if the kubeconfig already has credentials.
   const without = { ...complete, exec: undefined, authProvider: undefined };
@@ -29,7 +29,7 @@ export function completeUser(user: User, raw: unknown, file: string, directory: 
   }
   if (isSet(user.token) || isSet(user.username)) return without;
   const hasCertificate = isSet(user.certFile) || isSet(user.certData);
-  if (isRecord(user.exec)) {
+  if (isObject(user.exec)) {
     return hasCertificate
       ? { ...complete, exec: undefined }
       : withPlugin(complete, besideKubeconfig(user.exec, directory));
@@ -58,7 +58,7 @@ function impersonationOf(entry: Readonly<Record<string, unknown>>): Impersonatio
   const headers: Record<string, string | string[]> = { 'Impersonate-User': toHeader(as) };
   if (isSet(uid)) headers['Impersonate-Uid'] = toHeader(uid);
   if (Array.isArray(groups)) headers['Impersonate-Group'] = groups.map(toHeader);
-  for (const [name, values] of Object.entries(isRecord(extra) ? extra : {})) {
+  for (const [name, values] of Object.entries(isObject(extra) ? extra : {})) {
     if (Array.isArray(values)) headers[`Impersonate-Extra-${escapeName(name)}`] = values.map(toHeader);
   }
   return headers;

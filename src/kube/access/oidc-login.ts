@@ -5,7 +5,7 @@ import * as oidc from 'openid-client';
 import type { Clock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { Failure } from '../../base/failure.ts';
-import { isRecord, requireBoundedJson } from '../../base/json.ts';
+import { isObject, requireBoundedJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { randomName } from '../../base/random-name.ts';
 import { rememberSecret } from '../../base/secrets.ts';
@@ -70,7 +70,7 @@ export class OidcLogin implements Authenticator {
     const [, payload = ''] = token?.split('.') ?? [];
     try {
       const claims: unknown = JSON.parse(Buffer.from(payload, 'base64url').toString('utf8'));
-      const expiry = isRecord(claims) ? Number(claims.exp) : Number.NaN;
+      const expiry = isObject(claims) ? Number(claims.exp) : Number.NaN;
       return this.clock.wallTimeMs() + EXPIRY_MARGIN_MS < expiry * 1_000;
     } catch {
       return false;
@@ -161,9 +161,9 @@ function save({ user, file, config }: Login, tokens: OidcConfig): void {
       users?: ReadonlyArray<{ name?: string; user?: Record<string, unknown> }>;
     };
     const provider = content.users?.find(({ name }) => name === user)?.user?.['auth-provider'];
-    const stored = isRecord(provider) ? provider.config : undefined;
+    const stored = isObject(provider) ? provider.config : undefined;
     // Another program has refreshed the tokens in the meantime.
-    if (!isRecord(stored) || stored['refresh-token'] !== config['refresh-token']) return;
+    if (!isObject(stored) || stored['refresh-token'] !== config['refresh-token']) return;
     Object.assign(stored, tokens);
     replaceFile(path, dumpYaml(content));
   } catch {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { KubeApiError } from '../api-error.ts';
-import { isRecord } from '../../base/json.ts';
+import { isObject } from '../../base/json.ts';
 import type { ResourceType } from '../object.ts';
 
 /** After this time everything is written again, because the CRD may have been updated. */
@@ -82,7 +82,7 @@ export class CrdGaps {
   private strip(value: unknown, path: string): unknown {
     if (this.unknown.has(path) || this.unknown.has(`${path}=${JSON.stringify(value)}`)) return undefined;
     if (Array.isArray(value)) return value.map((item) => this.strip(item, path)).filter((item) => item !== undefined);
-    if (!isRecord(value)) return value;
+    if (!isObject(value)) return value;
     const kept: Record<string, unknown> = {};
     for (const [name, child] of Object.entries(value)) {
       const rest = this.strip(child, `${path}.${name}`);
@@ -103,6 +103,6 @@ function valueAt(root: unknown, path: string): unknown {
   return path.split(/[.[\]]+/).reduce<unknown>((value, step) => {
     if (step === '') return value;
     if (Array.isArray(value)) return value[Number(step)];
-    return isRecord(value) ? value[step] : undefined;
+    return isObject(value) ? value[step] : undefined;
   }, root);
 }

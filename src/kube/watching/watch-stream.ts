@@ -1,5 +1,5 @@
 import { Failure } from '../../base/failure.ts';
-import { isRecord, parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import type { KubeObject } from '../object.ts';
 
 /** A line of a watch (Kubernetes API concepts, "Efficient detection of changes"). */
@@ -41,11 +41,11 @@ export function parseWatchMessage<T extends KubeObject>(line: string): WatchMess
   } catch {
     return { kind: 'Malformed' };
   }
-  if (!isRecord(message) || !isRecord(message.object)) return { kind: 'Malformed' };
+  if (!isObject(message) || !isObject(message.object)) return { kind: 'Malformed' };
   const { type, object } = message;
   if (type === 'ERROR') return { kind: 'Error', status: object };
   const metadata = object.metadata;
-  if (!isRecord(metadata) || typeof metadata.resourceVersion !== 'string') return { kind: 'Malformed' };
+  if (!isObject(metadata) || typeof metadata.resourceVersion !== 'string') return { kind: 'Malformed' };
   if (type === 'BOOKMARK') return { kind: 'Bookmark', resourceVersion: metadata.resourceVersion };
   if (typeof metadata.name !== 'string') return { kind: 'Malformed' };
   const typed = object as unknown as T;

@@ -4,7 +4,7 @@ import { isReady, type Pod } from '../pods/pod.ts';
 import { comesAfter } from '../pods/workloads.ts';
 import type { Objection } from './blocker.ts';
 import type { RolloutStates } from './rollout-state.ts';
-import type { SuccessorView } from './successor-rules.ts';
+import type { NextPodView } from './next-pod-rules.ts';
 
 // The extra checks that gate.ts makes before all pods are restarted at once (`repair --all`). Such a restart needs more care, because no
 // safekeeper keeps running, and no single pod has shown beforehand that the new pods work.
@@ -37,7 +37,7 @@ export function whyNotSameAgain(
  * be evidence that the node's kubelet works. A pod that is still marked Ready is no such evidence, because Kubernetes keeps that mark for a
  * while after a node dies.
  */
-export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
+export function whyMayBeDead(view: NextPodView, pod: Pod): string | false {
   if (pod.spec.nodeName === undefined) return 'it has no node';
   if (entryOf(view, pod)?.reachable === true) return false;
   const nodes = view.sites?.get(pod.metadata.uid ?? '')?.nodes ?? [];
@@ -52,7 +52,7 @@ export function whyMayBeDead(view: SuccessorView, pod: Pod): string | false {
  * this pod is ready, so this pod's `restore` must not wait for them. `restore` never waits if the disk has replicas. If the disk is empty,
  * `restore` waits for the other safekeepers, unless the roster names every timeline.
  */
-export function whyHoldsUpOthers(view: SuccessorView, pod: Pod): Objection | undefined {
+export function whyHoldsUpOthers(view: NextPodView, pod: Pod): Objection | undefined {
   const workload = view.owners?.get(pod)?.workload;
   if (!view.pods.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, workload))) return undefined;
   const { timelines = 0, lost = 0 } = entryOf(view, pod) ?? {};

@@ -9,7 +9,7 @@ export type BlockerReason =
   | 'WouldChange'
   | 'Doubted'
   | 'NotRefilled'
-  | 'SuccessorRefused'
+  | 'NextPodRefused'
   | 'NoRestore'
   | 'OutOfOrder'
   | 'HoldsUpOthers'

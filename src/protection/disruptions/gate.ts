@@ -14,14 +14,14 @@ import { obstaclesAt, whyOutOfOrder } from './stranding.ts';
 import {
   CHECK,
   type Doubt,
-  doubtAboutSuccessor,
+  doubtAboutNextPod,
   INJECT_RESTORE,
-  type SuccessorView,
+  type NextPodView,
   whyNoRestore,
   whyRefused,
   whyUnproven,
   whyUntried,
-} from './successor-rules.ts';
+} from './next-pod-rules.ts';
 import { rivalOf } from './turn.ts';
 import type { Advice } from '../../domain/advice.ts';
 
@@ -54,7 +54,7 @@ export type Purpose =
   | 'Drain';
 
 /** The facts from which `blockersOf` decides whether a pod may be removed. A field is absent if it was not read. */
-export interface GateView extends SuccessorView {
+export interface GateView extends NextPodView {
   readonly nowMs: number;
   readonly rolloutStates?: RolloutStates;
   readonly budgets?: Budgets | undefined;
@@ -117,9 +117,9 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     except: [...NECESSARY, 'RestartAll'],
   },
   WouldChange: { ask: whyNotSameAgain, except: NOT_ALL },
-  Doubted: { ask: (view) => nameFinding(doubtAboutSuccessor(view, 'TooFewSafekeepers')), except: NECESSARY },
+  Doubted: { ask: (view) => nameFinding(doubtAboutNextPod(view, 'TooFewSafekeepers')), except: NECESSARY },
   NotRefilled: { ask: (view, pod, losesDisk) => losesDisk && whyNotRefilled(view, pod), except: PLAIN },
-  SuccessorRefused: { ask: whyRefused, except: ['Revive', 'Drain'] },
+  NextPodRefused: { ask: whyRefused, except: ['Revive', 'Drain'] },
   NoRestore: { ask: whyNoRestore, except: PLAIN },
   OutOfOrder: { ask: whyOutOfOrder, except: LEAVING },
   HoldsUpOthers: { ask: whyHoldsUpOthers, except: NOT_ALL },
@@ -221,7 +221,7 @@ function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
 }
 
 function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {
-  const why = nameFinding(doubtAboutSuccessor(view)) ?? whyNoRestore(view, pod);
+  const why = nameFinding(doubtAboutNextPod(view)) ?? whyNoRestore(view, pod);
   return why === undefined
     ? undefined
     : { ...why, message: `its data would be deleted with the pod, and ${why.message}` };

@@ -57,8 +57,8 @@ export async function mark(
   try {
     await client.mergePatch(PODS, metadata, { metadata: { uid: metadata.uid, ...marks } }, signal);
   } catch (error) {
-    const isSuccessor = isApiError(error, 'Invalid') && error.message.includes('metadata.uid');
-    if (isSuccessor || isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
+    const isNextPod = isApiError(error, 'Invalid') && error.message.includes('metadata.uid');
+    if (isNextPod || isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
     throw error;
   }
 }

@@ -3,11 +3,11 @@ import { layoutOf } from '../pods/identities.ts';
 import { HOSTNAME, type Node, nodeOfVolume, stateOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { matchesNode, whyNotOn } from '../pods/scheduling.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import { awaitedBefore } from '../pods/workloads.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { claimNames, type Site } from '../proofs/site.ts';
-import type { SuccessorView } from './successor-rules.ts';
+import type { NextPodView } from './next-pod-rules.ts';
 import type { Objection } from './blocker.ts';
 
 // Checks whether, after a restart, the new pod would get a node and start there. If not, gate.ts forbids the restart.
@@ -25,14 +25,14 @@ const KEEP_VOLUME: Advice = {
  * What would keep the pod's replacement from starting. Undefined until the pod's node and volumes ({@link Site}) have been read. The list
  * is empty for a pod that is not scheduled, because deleting such a pod stops nothing.
  */
-export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
+export function obstaclesAt(view: NextPodView, pod: Pod): Obstacle[] | undefined {
   if (pod.spec.nodeName === undefined) return [];
   const site = view.sites?.get(pod.metadata.uid ?? '');
   if (site === undefined) return undefined;
   return [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(view, pod, site)];
 }
 
-export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Objection | undefined {
+export function whyOutOfOrder({ pods, owners }: NextPodView, pod: Pod): Objection | undefined {
   const awaited = pod.spec.nodeName === undefined ? undefined : awaitedBefore(pod, pods, owners?.get(pod)?.workload);
   return awaited === undefined
     ? undefined
@@ -46,10 +46,10 @@ export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Object
  * The pod that would replace this one, as the scheduler would see it: after admission has added tolerations, selectors
  * and requests.
  */
-function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
+function scheduledNextPod(view: NextPodView, pod: Pod): Pod {
   const { admission } = rehearsalOf(view, pod) ?? {};
   if (admission?.kind === 'Admitted' && admission.pod !== undefined) return admission.pod;
-  const next = successorOf(pod, view.owners?.get(pod)?.workload);
+  const next = nextPodOf(pod, view.owners?.get(pod)?.workload);
   const tolerations = [...(next.spec.tolerations ?? []), ...(pod.spec.tolerations ?? [])];
   return { ...next, spec: { ...next.spec, tolerations } };
 }
@@ -61,7 +61,7 @@ function ofReferences({ missingReference }: Site): Obstacle[] {
     : [{ message, advice: { text: 'Create what is missing' }, isCertain: true }];
 }
 
-function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstacle[] {
+function ofClaims({ owners }: NextPodView, pod: Pod, { claims }: Site): Obstacle[] {
   const templates = owners?.get(pod)?.workload.spec.volumeClaimTemplates ?? [];
   const isCreatedAgain = (name: string) =>
     templates.some(({ metadata }) => name === `${metadata?.name}-${pod.metadata.name}`);
@@ -81,8 +81,8 @@ function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstac
   });
 }
 
-function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
-  const next = scheduledSuccessor(view, pod);
+function ofNode(view: NextPodView, pod: Pod, site: Site): Obstacle[] {
+  const next = scheduledNextPod(view, pod);
   const { nodes, volumes, neighbours, unscheduled } = site;
   const found = nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName);
   if (found === undefined || next.spec.nodeName !== undefined) return [];
@@ -128,7 +128,7 @@ function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
  * Whether the safekeeper's data exists only on the pod's node. A `hostPath` volume counts too, although such a volume does not make the
  * scheduler put the next pod on the same node.
  */
-function hasLocalData({ identities }: SuccessorView, pod: Pod, { volumes, nodes }: Site): boolean {
+function hasLocalData({ identities }: NextPodView, pod: Pod, { volumes, nodes }: Site): boolean {
   const layout = layoutOf(pod, identities);
   const isOnHost = layout.ok && layout.value.volume?.hostPath !== undefined;
   return isOnHost || volumes.some((volume) => nodeOfVolume(volume, nodes) !== undefined);

@@ -2,7 +2,7 @@ import { NAMED_TIMELINES_MAX } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { findRestore, mountsLedger, readsRoster, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
@@ -22,7 +22,7 @@ export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
     return [finding('RecordsIncomplete', message, { text: 'The condition RecordsIncomplete says why' })];
   }
   return findingFor(
-    pods.filter((pod) => lacksLedger(pod, successorOf(pod, owners.get(pod)?.workload))),
+    pods.filter((pod) => lacksLedger(pod, nextPodOf(pod, owners.get(pod)?.workload))),
     (names) =>
       finding(
         'RecordsIncomplete',

@@ -1,6 +1,6 @@
 import { findRestore, readsRoster, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import { comesAfter } from '../pods/workloads.ts';
 import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
@@ -18,7 +18,7 @@ export function checkOrderedStart({ pods, owners, identities }: Evidence): Findi
   const wouldWait = (pod: Pod) => {
     const [workload, report] = [owners.get(pod)?.workload, restoreReport(pod)];
     if (report === undefined || report.revision !== undefined) return false;
-    const next = successorOf(pod, workload);
+    const next = nextPodOf(pod, workload);
     const keepsContainer = readsRoster(next) && findRestore(next)?.image === findRestore(pod)?.image;
     return keepsContainer && identities.some(({ slot }) => comesAfter(slot, pod, workload));
   };

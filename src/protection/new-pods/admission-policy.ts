@@ -1,6 +1,6 @@
 import { labels, MANAGED_BY } from '../../api/names.ts';
 import { Failure } from '../../base/failure.ts';
-import { isRecord, parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
@@ -42,8 +42,8 @@ export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal
   for (const version of VERSIONS) {
     const text = await unlessMissing(client.text(`/apis/${GROUP}/${version}`, {}, signal));
     const api = parseJson(text ?? '{}');
-    const resources: unknown[] = isRecord(api) && Array.isArray(api['resources']) ? api['resources'] : [];
-    if (resources.some((each) => isRecord(each) && each['name'] === PLURAL)) return version;
+    const resources: unknown[] = isObject(api) && Array.isArray(api['resources']) ? api['resources'] : [];
+    if (resources.some((each) => isObject(each) && each['name'] === PLURAL)) return version;
   }
   return undefined;
 }

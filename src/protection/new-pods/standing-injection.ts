@@ -9,7 +9,7 @@ import { findRestore, type Layout } from '../pods/layout.ts';
 import { type Container, hasTemplate, type Pod, workloadOf } from '../pods/pod.ts';
 import { injectionFor } from '../pods/restore-container.ts';
 import { standingRosterFor } from '../pods/roster.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import { dryRunName } from '../proofs/dry-run.ts';
 import { BY_POLICY } from '../webhook/admit.ts';
 import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '../webhook/cel.ts';
@@ -47,14 +47,14 @@ export function planStandingInjections(evidence: Evidence): StandingInjections {
 
 function expressionFor(evidence: Evidence, discovery: PodDiscovery, pod: Pod, image: string): string | undefined {
   const workload = evidence.owners.get(pod)?.workload;
-  const next = successorOf(pod, workload);
+  const next = nextPodOf(pod, workload);
   const [layout, injection] = [layoutOf(next, evidence.identities), injectionFor(evidence, next, image)];
   if (!layout.ok || !injection.ok || findRestore(next) !== undefined) return undefined;
   const { container, volume, imagePullSecrets } = injection.value;
   const conditions = [
     `request.namespace == ${literal(evidence.namespace)}`,
     ...hasLabels(discovery.selector as LabelSelector),
-    isSuccessorOf(pod),
+    isNextPodOf(pod),
     `!${HAS_RESTORE}`,
     ...isLaidOutAs(next, layout.value, container),
   ];
@@ -83,7 +83,7 @@ function expressionFor(evidence: Evidence, discovery: PodDiscovery, pod: Pod, im
  * A CEL condition that matches the pod which will replace `pod`. Normally the condition compares the pod's name. A Deployment's pod has no
  * name yet during admission, so there the condition compares the name of the pod's ReplicaSet.
  */
-function isSuccessorOf(pod: Pod): string {
+function isNextPodOf(pod: Pod): string {
   const { kind, name } = workloadOf(pod) ?? {};
   if (kind !== 'Deployment') {
     const names = [pod.metadata.name, dryRunName(pod.metadata.name)];

@@ -37,7 +37,7 @@ import { type DiskStep, type DiskWrite, dueAtMs, hasOldVolume, planNewDisk } fro
 import { isWrite, takeStep } from './new-disk-steps.ts';
 import { Outages, type OutagesOptions } from './outages.ts';
 import { type OutageFacts, withRemedies } from './remedies.ts';
-import { whyNotRefilled } from './successor-problem.ts';
+import { whyNotRefilled } from './next-pod-problem.ts';
 
 export interface DeadNodesOptions extends OutagesOptions {
   readonly client: KubeClient;
@@ -241,7 +241,7 @@ export class DeadNodes {
       id,
       outage,
       decided,
-      successorProblem: whyNotRefilled(evidence, id),
+      nextPodProblem: whyNotRefilled(evidence, id),
       operator: { delayMs: delay === undefined ? 0 : parseDuration(delay), heldBy },
       nowMs: clock.wallTimeMs(),
     };

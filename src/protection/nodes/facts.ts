@@ -11,7 +11,7 @@ import { layoutOf } from '../pods/identities.ts';
 import { type Node, nodeOfVolume, NODES, type PersistentVolume, VOLUMES, zoneOf } from '../pods/nodes.ts';
 import { hasEnded, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import { readOwners } from '../pods/workloads.ts';
 import { claimNames } from '../proofs/site.ts';
 
@@ -67,7 +67,7 @@ export interface DiskFacts extends Surroundings {
   /** The stored decision to give this safekeeper a new volume, if any. */
   readonly decided: NewDisk | undefined;
   /** Why the safekeeper's next pod would not be created with a working `restore`, as far as the caller can tell. */
-  readonly successorProblem: string | undefined;
+  readonly nextPodProblem: string | undefined;
   /**
    * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`. That command does
    * not wait for the node to return. The command may also put a majority of the safekeepers on one node or in one zone, if
@@ -135,7 +135,7 @@ export async function readSurroundings(
     readOwners(client, view.namespace, pods, signal),
     listAll(client, PODS, view.namespace, signal),
   ]);
-  const [next] = pods.map((pod) => successorOf(pod, owners.get(pod)?.workload));
+  const [next] = pods.map((pod) => nextPodOf(pod, owners.get(pod)?.workload));
   const [podCount] = pods.map((pod) => owners.get(pod)?.workload.spec.replicas);
   const fitting = nodes.filter(
     (node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined,

@@ -7,9 +7,9 @@ import { objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
 import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
-import { disksUnderWay, isFitSuccessor, usesClaim } from '../pods/steering.ts';
+import { disksUnderWay, isFitNextPod, usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
-import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
+import { homeOf, isHomeGivenUp, placeNextPod } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). Each step follows from the
@@ -29,7 +29,7 @@ export type DiskStep =
   | DiskWrite
   /** The claim is already being deleted, which cannot be undone, but the pod has to stay for now. */
   | ({ readonly kind: 'Hold' } & Objection)
-  | { readonly kind: 'Await'; readonly what: 'Release' | 'Successor' }
+  | { readonly kind: 'Await'; readonly what: 'Release' | 'NextPod' }
   | { readonly kind: 'Done' };
 
 export type DiskWrite =
@@ -90,7 +90,7 @@ function decide(facts: DiskFacts): DiskStep {
     whyNeeded(facts) ??
     objectionOf(whyNotYet(facts) ?? whyNotAlone(facts));
   if (objection !== undefined) return { kind: 'Refuse', ...objection };
-  const placement = placeSuccessor(facts, claim);
+  const placement = placeNextPod(facts, claim);
   if (!placement.ok) return { kind: 'Refuse', why: placement.error.why, reason: placement.error.finding };
   const emptyClaim = JSON.stringify(emptyLike(claim));
   if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX)
@@ -128,10 +128,10 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   // finalizer.
   const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
   const pod = old ?? unfitPod(facts, decided);
-  const objection = old === undefined ? objectionOf(facts.successorProblem) : (whyAlive(facts) ?? whyNeeded(facts));
+  const objection = old === undefined ? objectionOf(facts.nextPodProblem) : (whyAlive(facts) ?? whyNeeded(facts));
   if (pod !== undefined) return objection === undefined ? deletePod(facts, pod) : { kind: 'Hold', ...objection };
   if (facts.claim === undefined) return { kind: 'CreateClaim', disk: decided };
-  return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
+  return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'NextPod' };
 }
 
 /**
@@ -157,7 +157,7 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
   const [waiting] = others.flatMap((disk) =>
-    usersOf(facts, disk).filter((pod) => !isScheduled(pod) && isFitSuccessor(pod, disk)),
+    usersOf(facts, disk).filter((pod) => !isScheduled(pod) && isFitNextPod(pod, disk)),
   );
   return waiting === undefined
     ? undefined
@@ -165,7 +165,7 @@ function whyNotYet(facts: DiskFacts): string | undefined {
 }
 
 /** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */
-function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): Objection | undefined {
+function whyNeeded({ view, id, decided, acceptsLoss, nextPodProblem, nowMs }: DiskFacts): Objection | undefined {
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
@@ -173,7 +173,7 @@ function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: 
   // too, because `blockersOf` needs an existing pod, and the safekeeper may have none.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
-    objectionOf(successorProblem) ??
+    objectionOf(nextPodProblem) ??
     objectionOf(
       blocker?.advice?.action?.kind === 'SetCluster' ? `${blocker.message}. ${blocker.advice.text}` : blocker?.message,
     )
@@ -223,7 +223,7 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
 /** Why the claim may not be deleted now: a condition of the decision for a new volume no longer holds. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   // Check that some node can take the new pod. Skip this check while the safekeeper has no pod, because the new pod's spec is then unknown.
-  const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
+  const placement = facts.next === undefined ? undefined : placeNextPod(facts, claim);
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
 
@@ -322,9 +322,7 @@ function usersOf({ view }: DiskFacts, { claim }: NewDisk): Pod[] {
 }
 
 function unfitPod(facts: DiskFacts, decided: NewDisk): Pod | undefined {
-  return usersOf(facts, decided).find(
-    (pod) => !isScheduled(pod) && !isTerminating(pod) && !isFitSuccessor(pod, decided),
-  );
+  return usersOf(facts, decided).find((pod) => !isScheduled(pod) && !isTerminating(pod) && !isFitNextPod(pod, decided));
 }
 
 function isScheduled({ spec }: Pod): boolean {

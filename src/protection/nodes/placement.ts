@@ -34,7 +34,7 @@ function lastNodeOf(view: ClusterView, id: number): string | undefined {
 
 /** The nodes and zones that the new pod must avoid, or why there is no place for it. */
 // oxlint-disable-next-line complexity
-export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
+export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
   const { view, operator } = facts;
   const fitting = fittingNodes(facts, claim);
   const tie = fitting.length === 0 ? whyTied(facts) : undefined;

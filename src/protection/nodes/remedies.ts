@@ -4,7 +4,7 @@ import { mayReboot, REBOOT_MS } from '../../domain/next-steps/outage-steps.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
 import { whyOutOfOrder } from '../disruptions/stranding.ts';
-import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
+import { doubtAboutNextPod } from '../disruptions/next-pod-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { entryOf } from '../pods/cluster-view.ts';
 import { restoreReport, restoreState } from '../pods/layout.ts';
@@ -13,7 +13,7 @@ import { isPinned, isReady, readinessChangedAtMs } from '../pods/pod.ts';
 import { awaitedBefore } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
-import { whyCommandDoubts } from './successor-problem.ts';
+import { whyCommandDoubts } from './next-pod-problem.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // Chooses the advice for a person whose safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
@@ -100,11 +100,11 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
   // the remaining steps.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
-  const doubt = doubtAboutSuccessor(view);
+  const doubt = doubtAboutNextPod(view);
   if (doubt !== undefined) return `the new pod's empty disk would not be refilled (${doubt.reason})`;
-  const successorProblem = whyCommandDoubts(view, surroundings?.next ?? pod);
-  if (disk === undefined || surroundings === undefined) return successorProblem;
-  const asked = { view, id, outage, successorProblem, decided: undefined, acceptsLoss: true, nowMs: view.nowMs };
+  const nextPodProblem = whyCommandDoubts(view, surroundings?.next ?? pod);
+  if (disk === undefined || surroundings === undefined) return nextPodProblem;
+  const asked = { view, id, outage, nextPodProblem, decided: undefined, acceptsLoss: true, nowMs: view.nowMs };
   const step = planNewDisk({ ...surroundings, ...disk, ...asked });
   return step.kind === 'Refuse' ? step.why : undefined;
 }

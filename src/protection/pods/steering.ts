@@ -49,7 +49,7 @@ export function usesClaim({ spec }: Pod, name: string): boolean {
  * Whether the pod may start on the new, empty volume: it is a new pod, has `restore`, and avoids the nodes that it
  * should.
  */
-export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
+export function isFitNextPod(pod: Pod, disk: NewDisk): boolean {
   const isSteered = semanticEqual(steered(pod, disk).spec.affinity, pod.spec.affinity);
   const isSpread = disk.isSpread !== true || pod.spec.topologySpreadConstraints?.some(spreadsOverNodes) === true;
   return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered && isSpread;
@@ -61,7 +61,7 @@ export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
  */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>
-    view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk) && pod.spec.nodeName !== undefined);
+    view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitNextPod(pod, disk) && pod.spec.nodeName !== undefined);
   return disksUnderWay(view, nowMs).flatMap((disk) => (isSettled(disk) ? [] : disk.claim));
 }
 

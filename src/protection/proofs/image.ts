@@ -1,5 +1,5 @@
 import type { ProtectionSettings } from '../../api/protection.ts';
-import { isRecord, parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { type Secret, SECRETS } from '../../kube/core-objects.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -58,8 +58,8 @@ function registriesIn(secret: Pick<Secret, 'data'> | undefined): string[] | unde
   const { '.dockerconfigjson': current, '.dockercfg': legacy } = secret?.data ?? {};
   try {
     const config = parseJson(atob(current ?? legacy ?? ''));
-    const entries = current !== undefined && isRecord(config) ? config['auths'] : config;
-    const hosts = isRecord(entries)
+    const entries = current !== undefined && isObject(config) ? config['auths'] : config;
+    const hosts = isObject(entries)
       ? Object.keys(entries).map((key) => registryOf(`${key.replace(/^https?:\/\//, '')}/`))
       : [];
     return hosts.length === 0 || hosts.some((host) => host.includes('*')) ? undefined : hosts;

@@ -6,7 +6,7 @@ import { type ClusterView, idOf, isReplaced, neededIds } from '../pods/cluster-v
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, hasPulled } from '../pods/layout.ts';
 import { type Pod, workloadOf } from '../pods/pod.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
@@ -103,7 +103,7 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   const { source, protection } = view.spec;
   const pods = view.pods.filter((pod) => !isReplaced(view, idOf(view, pod)));
   return [...new Map(pods.map((pod) => [rehearsalName(pod, owners), pod]))].map(([of, pod]): Rehearsal => {
-    const next = successorOf(pod, owners.get(pod)?.workload);
+    const next = nextPodOf(pod, owners.get(pod)?.workload);
     if (source.kind !== 'pods' || !matchesSelector(source.pods.selector, next.metadata.labels ?? {}))
       return { of, next, restore: 'Unselected' };
     if (findRestore(next) !== undefined) return { of, next, restore: 'Template' };

@@ -5,7 +5,7 @@ import { getIfPossible, unlessForbidden } from '../api-calls.ts';
 import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
 import { isReady, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { findMissingReference } from './references.ts';
 
@@ -44,7 +44,7 @@ export async function readSites(
 ): Promise<Map<string, Site>> {
   const sites = new Map<string, Site>();
   for (const pod of some) {
-    const next = successorOf(pod, owners.get(pod)?.workload);
+    const next = nextPodOf(pod, owners.get(pod)?.workload);
     sites.set(pod.metadata.uid ?? '', await readSite(client, { pod, next, pods }, signal));
   }
   return sites;

@@ -7,7 +7,7 @@ import type { Clock } from '../../base/clock.ts';
 import { Semaphore } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
-import { isRecord, parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import { readRequestBody } from '../../http/server.ts';
@@ -70,7 +70,7 @@ async function review(options: HandlerOptions, turns: Semaphore, message: Incomi
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
-  const request = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
+  const request = isObject(body) && isObject(body['request']) ? body['request'] : {};
   if (at === undefined || request['namespace'] !== at.namespace) throw new Failure('BadReview', EXPECTED);
   const response = await (at.route === 'inject' ? answerCreation : answerEviction)(
     options,
@@ -109,13 +109,13 @@ async function answerEviction(
   { name, dryRun, object }: Request,
   outer: AbortSignal,
 ): Promise<object> {
-  if (typeof name !== 'string' || !isRecord(object)) throw new Failure('BadReview', EXPECTED);
+  if (typeof name !== 'string' || !isObject(object)) throw new Failure('BadReview', EXPECTED);
   const { metadata, deleteOptions } = object;
   // `kubectl drain --dry-run=server` marks a dry run only in the delete options.
-  const dryRuns = isRecord(deleteOptions) ? deleteOptions['dryRun'] : undefined;
+  const dryRuns = isObject(deleteOptions) ? deleteOptions['dryRun'] : undefined;
   const isDryRun = dryRun === true || (Array.isArray(dryRuns) && dryRuns.length > 0);
-  const annotations = isRecord(metadata) ? metadata['annotations'] : undefined;
-  if (isDryRun && isRecord(annotations) && annotations[podMarks.dryRun] === 'Echo')
+  const annotations = isObject(metadata) ? metadata['annotations'] : undefined;
+  if (isDryRun && isObject(annotations) && annotations[podMarks.dryRun] === 'Echo')
     return { allowed: false, status: { message: ECHO } };
   using deadline = startDeadline(EVICTION_REVIEW_MS, 'the review', outer);
   let objection: string | undefined;
@@ -141,9 +141,9 @@ async function readCluster(client: HandlerOptions['client'], at: ObjectName, sig
 
 function isPod(value: unknown): value is Pod {
   return (
-    isRecord(value) &&
-    isRecord(value['metadata']) &&
-    isRecord(value['spec']) &&
+    isObject(value) &&
+    isObject(value['metadata']) &&
+    isObject(value['spec']) &&
     Array.isArray(value['spec']['containers'])
   );
 }

@@ -123,18 +123,18 @@ function firstRecordOf(
   if (header === undefined) return undefined;
   const rest = header.isContinuation ? header.remainingBytes : 0;
   const at = alignRecord(page + header.sizeBytes + rest);
-  return isRecord(bytes, view, at, page + WAL_PAGE_BYTES) ? at : undefined;
+  return isObject(bytes, view, at, page + WAL_PAGE_BYTES) ? at : undefined;
 }
 
 /** Tries every position after `from`. */
 function searchEverywhere(bytes: Uint8Array, view: DataView, page: number, from: number): number | undefined {
   const end = page + WAL_PAGE_BYTES;
   const first = alignRecord(Math.max(from + 1, page + SHORT_PAGE_HEADER_BYTES));
-  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isRecord(bytes, view, at, end)) return at;
+  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isObject(bytes, view, at, end)) return at;
   return undefined;
 }
 
-function isRecord(bytes: Uint8Array, view: DataView, at: number, end: number): boolean {
+function isObject(bytes: Uint8Array, view: DataView, at: number, end: number): boolean {
   if (at + RECORD_HEADER_BYTES > end) return false;
   const sizeBytes = view.getUint32(at, true);
   if (sizeBytes < RECORD_HEADER_BYTES || at + sizeBytes > end) return false;

@@ -4,7 +4,7 @@ import { effectiveHorizon, loweredHorizon, voidedHorizon } from '../../../src/do
 import { EMPTY_MEMORY, remember, rememberProbe } from '../../../src/domain/recovery/recovery-memory.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { id, LOST, observe, planInput, SILENT } from '../../support/domain/observations.ts';
-import { changed, recordOf, written } from '../../support/domain/rescues.ts';
+import { changed, baselineOf, written } from '../../support/domain/rescues.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 
 const SURVIVOR = changed(written(1_000, [3, 1]), {
@@ -102,7 +102,7 @@ test('heartbeats count only once the survivor has every commit', () => {
 });
 
 test('a survivor that lacks a commit of the record is not copied, whatever its compute does', () => {
-  const changes = { baseline: recordOf(written(1_200, [3, 1])) };
+  const changes = { baseline: baselineOf(written(1_200, [3, 1])) };
   expect(restore({ messagesAtMs: EVERY_SECOND, changes }).plan).toMatchObject(REFUSAL);
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withAllMembers } from '../../../src/domain/replicas/baseline.ts';
+import { withAllMembers } from '../../../src/domain/replicas/by-baseline.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { learnPositions } from '../../../src/domain/replicas/timeline-facts.ts';
@@ -15,9 +15,9 @@ import {
   statusOf,
   WALL_MS,
 } from '../../support/domain/observations.ts';
-import { changed, position, recordOf, situation, written } from '../../support/domain/rescues.ts';
+import { changed, position, baselineOf, situation, written } from '../../support/domain/rescues.ts';
 
-const baseline = recordOf(written(800, [3, 1]), { commitLsn: lsn(800n) });
+const baseline = baselineOf(written(800, [3, 1]), { commitLsn: lsn(800n) });
 /** A replica whose timeline begins at `startLsn`. */
 const since = (startLsn: number, values: StatusValues = {}) =>
   ({ kind: 'Status', status: { ...statusOf(values), timelineStartLsn: lsn(BigInt(startLsn)) } }) as const;
@@ -74,7 +74,7 @@ test('a baseline is what all members have', () => {
     status: statusOf(values),
     message: '',
   });
-  const record = recordOf(written(900, [3, 1]));
+  const record = baselineOf(written(900, [3, 1]));
   expect(withAllMembers(record, [witness(1, { commitLsn: 900 }), witness(2, { commitLsn: 850 })])).toMatchObject({
     startLsn: 1n,
     commitLsn: 850n,
@@ -87,7 +87,7 @@ test('a baseline is what all members have', () => {
 
 const LEVEL = written(1_000, [3, 1], [4, 800]);
 const BEHIND = written(900, [3, 1], [4, 800]);
-const RECORD = recordOf(LEVEL, { commitLsn: 800n, readAtMs: 5 });
+const RECORD = baselineOf(LEVEL, { commitLsn: 800n, readAtMs: 5 });
 
 test.each([
   ['one may lag', [LEVEL, LEVEL, BEHIND], 'Present,Present,Present'],
@@ -155,7 +155,7 @@ test('only an accepted loss takes it back', () => {
 
 test('the horizon of a disk from before a rescue makes no seed hollow', () => {
   const seed = changed(written(1_000, [3, 1_000]), { peerHorizonLsn: 4_000n });
-  const record = recordOf(seed, { commitLsn: 1_000n });
+  const record = baselineOf(seed, { commitLsn: 1_000n });
   expect(statesOf({ 1: seed, 2: seed, 3: seed }, { ...record, rescue: '0123456789ab' })).toBe(
     'Present,Present,Present',
   );
@@ -206,7 +206,7 @@ test('the record follows the commits of a history that nobody has accepted yet',
 test('a pageserver that has returned to a replaced history reopens the conflict', () => {
   const [replaced, later] = [written(900, [3, 1]), written(2_000, [3, 1], [4, 800])];
   const conflictAt = (at: bigint) => {
-    const known = { baseline: recordOf(later, { replacedBytes: 100n }), ingested: position(at) };
+    const known = { baseline: baselineOf(later, { replacedBytes: 100n }), ingested: position(at) };
     return planRecovery(planInput({ 1: replaced, 2: later, 3: later }, known)).baseline!.conflict;
   };
   expect(conflictAt(900n)).toHaveLength(2);
@@ -215,7 +215,7 @@ test('a pageserver that has returned to a replaced history reopens the conflict'
 
 test('nobody waits for a compute to refill a replica that has committed another history', () => {
   const kept = changed(written(1_000, [3, 1], [4, 500]), { compute: 'Streaming', computes: 1 });
-  const known = { baseline: recordOf(kept, { commitLsn: 1_000n, decidedLsn: 1_000n }) };
+  const known = { baseline: baselineOf(kept, { commitLsn: 1_000n, decidedLsn: 1_000n }) };
   const planWith = (endLsn: number) =>
     planRecovery(planInput({ 1: written(endLsn, [3, 1]), 2: kept, 3: kept }, known)).plan;
   expect(planWith(700)).toMatchObject({ remedy: 'ReplaceReplica' });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findConflict } from '../../../src/domain/replicas/conflict.ts';
-import { position, recordOf, written } from '../../support/domain/rescues.ts';
+import { position, baselineOf, written } from '../../support/domain/rescues.ts';
 
 const logOf = (answer) => answer.status;
 
@@ -10,7 +10,7 @@ test.each([
   ['the only term', written(2_000, [3, 100]), 100n],
 ])('a pageserver within a record of %s has another history', (_name, answer, forkLsn) => {
   const conflictIf = (isWithinRecord: boolean) =>
-    findConflict(recordOf(answer), [logOf(answer)], true, {
+    findConflict(baselineOf(answer), [logOf(answer)], true, {
       wallTimeMs: 0,
       ingested: position(1_000n, { isWithinRecord }),
     });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Baseline, withReplacedEnd } from '../../../src/domain/history/record.ts';
+import { type Baseline, withReplacedEnd } from '../../../src/domain/history/baseline.ts';
 import { givenUpUploadsEnd, mayStorageDiffer } from '../../../src/domain/rescue/remote-history.ts';
 
 const SEGMENT = 16n << 20n;

@@ -12,7 +12,7 @@ import {
   damaged,
   from,
   position,
-  recordOf,
+  baselineOf,
   situation,
   written,
   TIMELINE,
@@ -83,7 +83,7 @@ test.each([{ replacedEndLsn: 9_000n }, { replacedBytes: 1n }])(
   'a plan counts on no remote WAL beside a history that was left: %o',
   (left) => {
     const { input } = situation({ 1: LOST, 2: LOST, 3: LOST }, { remoteLsn: 5_000n });
-    const remoteLsnWith = (more: object) => planRescue({ ...input, baseline: recordOf(at(1_000), more) }).remoteLsn;
+    const remoteLsnWith = (more: object) => planRescue({ ...input, baseline: baselineOf(at(1_000), more) }).remoteLsn;
     expect([remoteLsnWith({}), remoteLsnWith(left)]).toEqual([5_000n, 0n]);
   },
 );
@@ -95,13 +95,13 @@ test('a compute that is still sending WAL is not taken for one without it', () =
 });
 
 test('a replica that another compute has written past the pageserver is no survivor', () => {
-  const baseline = recordOf(written(1_000, [3, 1]));
+  const baseline = baselineOf(written(1_000, [3, 1]));
   const { plan } = situation({ ...ALL_LOST, 1: written(1_500, [3, 1], [4, 800]) }, { baseline });
   expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, lsn: 1_000n, refusal: undefined });
 });
 
 describe('a survivor with a tail that a later term has replaced', () => {
-  const baseline = recordOf(written(1_000, [3, 1], [4, 800]));
+  const baseline = baselineOf(written(1_000, [3, 1], [4, 800]));
   const answers = { ...ALL_LOST, 1: changed(written(5_000, [3, 1]), { commitLsn: 790n }) };
 
   test('is neither copied nor proposed once the pageserver has passed the fork', () => {
@@ -125,7 +125,7 @@ describe('a survivor with a tail that a later term has replaced', () => {
 test.each([1_200, 9_000])('a known loss stays when a new compute has written up to %i', (end) => {
   const each = written(end, [1, 1_000]);
   const changes = {
-    baseline: recordOf(written(1_500, [3, 1])),
+    baseline: baselineOf(written(1_500, [3, 1])),
     committedLsn: 1_500n,
     pageserver: position(BigInt(end)),
   };
@@ -288,7 +288,7 @@ describe('a disk from before the timeline began again', () => {
   const OLD = written(2_000, [2, 100], [5, 500]);
   const NEW = written(1_500, [2, 1_000]);
   const pageserver = position(1_400n);
-  const baselineAt = (start: bigint) => recordOf(written(Number(start), [2, Number(start)]), { commitLsn: start });
+  const baselineAt = (start: bigint) => baselineOf(written(Number(start), [2, Number(start)]), { commitLsn: start });
 
   test.each([
     ['after a rescue', { ...baselineAt(1_000n), rescue: '0123456789ab' }],
@@ -312,7 +312,7 @@ describe('a disk from before the timeline began again', () => {
       planned: { plan: { reason: 'QuorumLost' } },
       plan: { survivor: 1n },
     });
-    const seen = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: recordOf(OLD) });
+    const seen = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: baselineOf(OLD) });
     expect([seen.plan.survivor, lostBytesOf(seen.plan), seen.needsNobody]).toEqual([1n, 1_000n, false]);
   });
 
@@ -342,7 +342,7 @@ test.each([
   const [recorded, other] = [written(2_000, [3, 1]), written(1_500, [3, 1], [4, 800])];
   const { input } = situation(
     { 1: other, 2: other, 3: recorded },
-    { pageserver: position(lsn), baseline: recordOf(recorded) },
+    { pageserver: position(lsn), baseline: baselineOf(recorded) },
   );
   const baseline = proposeHistory(input.baseline, [other.status, recorded.status], position(lsn));
   expect(planRescue({ ...input, baseline }).survivor).toBe(survivor);

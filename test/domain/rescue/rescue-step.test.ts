@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { storeRescue } from '../../../src/api/stored-rescue.ts';
-import { withReplacedEnd } from '../../../src/domain/history/record.ts';
+import { withReplacedEnd } from '../../../src/domain/history/baseline.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-memory.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
@@ -14,7 +14,7 @@ import {
   changed,
   damaged,
   position,
-  recordOf,
+  baselineOf,
   situation,
   written,
 } from '../../support/domain/rescues.ts';
@@ -197,7 +197,7 @@ test('the first seed replaces a replica that could vote beside it, or else the s
 });
 
 test('the last of several other histories names the compute that is not taken over', () => {
-  const baseline = recordOf(written(1_000, [3, 100]));
+  const baseline = baselineOf(written(1_000, [3, 100]));
   const answers = { 1: written(700, [3, 100], [4, 500]), 2: written(2_000, [3, 100], [5, 400]), 3: SEALED };
   expect(situation(answers, { baseline }).plan.foreignTerm).toBe(5n);
   expect(stepAt(answers, { foreignTerm: 4n }, { baseline })).toMatchObject({ rescue: { foreignTerm: 5n } });
@@ -220,7 +220,7 @@ test('of two replicas with a history that was given up, one is moved away where 
   const [kept, other] = [written(1_000, [3, 100], [4, 500]), written(700, [3, 100])];
   const { input, plan } = situation(
     { 1: other, 2: kept, 3: kept },
-    { baseline: recordOf(kept, { decidedLsn: 1_000n }) },
+    { baseline: baselineOf(kept, { decidedLsn: 1_000n }) },
   );
   const rescue = { ...beginRescue(input, plan), way: 'Survivor', phase: 'Copying', hadQuorum: true, survivor: 2n };
   const step = (replicas: unknown) => nextRescueStep({ ...input, replicas, managed: [] }, rescue);
@@ -246,7 +246,7 @@ test('a survivor learns again that its WAL up to a branch point is committed, so
 
 test('the seeds get another writer when a foreign compute wins their term', () => {
   const foreign = written(2_000, [2, 100], [3, 500], [4, 1_500]);
-  const baseline = recordOf(written(1_000, [2, 100], [4, 500]), { decidedLsn: 500n, replacedBytes: 500n });
+  const baseline = baselineOf(written(1_000, [2, 100], [4, 500]), { decidedLsn: 500n, replacedBytes: 500n });
   const step = stepAt(
     { 1: SEALED, 2: foreign, 3: foreign },
     { phase: 'Seeding', term: 4n, foreignTerm: 3n },
@@ -276,7 +276,7 @@ describe('a compute that is elected on the seeds', () => {
 
   test('keeps its commits in the baseline when the rescue ends', () => {
     const replica = sending(3 * SEGMENT);
-    const before = recordOf(replica, { replacedBytes: 0n });
+    const before = baselineOf(replica, { replacedBytes: 0n });
     const { input } = situation({ 1: replica, 2: replica, 3: replica }, { baseline: before });
     const after = baselineAfter(input, end(replica, undefined))!;
     expect(after).toMatchObject({ startLsn: 1_000n, endLsn: BigInt(3 * SEGMENT), decidedLsn: 1_000n });
@@ -290,7 +290,7 @@ test('a rescue with seeds takes no step while the storage controller names other
 });
 
 describe("a replica that fits the baseline, and is compared with the pageserver's last commit", () => {
-  const baseline = recordOf(written(5_000, [3, 100]));
+  const baseline = baselineOf(written(5_000, [3, 100]));
   const compared = (continuity: string) => ({
     1: changed(written(2_000, [3, 100]), {
       commitLsn: 900n,
@@ -335,7 +335,7 @@ describe("a replica that fits the baseline, and is compared with the pageserver'
   });
 
   test('is given to the pageserver by autoRescue only if it has that commit', () => {
-    const known = { baseline: recordOf(written(900, [3, 100])) };
+    const known = { baseline: baselineOf(written(900, [3, 100])) };
     expect(['Yes', 'Unknown'].map((each) => situation(compared(each), known).needsNobody)).toEqual([true, false]);
   });
 });

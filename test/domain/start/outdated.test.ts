@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { hasMoreThanIsLeft, whyOutdated } from '../../../src/domain/start/outdated.ts';
 import { id, LOST, observe } from '../../support/domain/observations.ts';
-import { changed, recordOf, written } from '../../support/domain/rescues.ts';
+import { changed, baselineOf, written } from '../../support/domain/rescues.ts';
 
-const baseline = recordOf(written(1_000, [3, 100], [4, 500]), { commitLsn: 600n });
+const baseline = baselineOf(written(1_000, [3, 100], [4, 500]), { commitLsn: 600n });
 const upTo = (end: number) => written(end, [3, 100], [4, 500]);
 
 test.each([

@@ -1,7 +1,7 @@
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
-import { baselineFrom } from '../../../src/domain/history/record.ts';
+import { baselineFrom } from '../../../src/domain/history/baseline.ts';
 import { needsNobody } from '../../../src/domain/rescue/decision.ts';
 import { planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import { ids, inspected, LOST, observe, planInput, present, statusOf } from './observations.ts';
@@ -53,7 +53,7 @@ export function written(flushLsn: number, ...terms: Array<[term: number, lsn: nu
 }
 
 /** The record of an operator that has read this replica. */
-export function recordOf(answer: Answer, more = {}) {
+export function baselineOf(answer: Answer, more = {}) {
   return { ...baselineFrom((answer as Extract<Answer, { kind: 'Status' }>).status, 0), ...more };
 }
 

@@ -77,7 +77,7 @@ export const EMPTY_SITE = {
   missingReference: undefined,
 };
 
-/** The operator has its budget, and has found nothing against any successor. */
+/** The operator has its budget, and has found nothing against any next pod. */
 export function rehearsed(view: ClusterView, nowMs = 0, owners = new Map()): GateView {
   return {
     ...view,

@@ -77,7 +77,7 @@ const ASK_CONCURRENCY = 16;
 /** A safekeeper without timelines is forgotten when its pod has been gone for this long. */
 const FORGET_AFTER_MS = 60 * 60_000;
 /** If no new pod has replaced a deleted one after this time, the pod is assumed to have been removed on purpose. */
-const AWAIT_SUCCESSOR_MS = 5 * 60_000;
+const AWAIT_NEXT_POD_MS = 5 * 60_000;
 
 /**
  * Knows which safekeeper runs in which pod. A pod is asked for its safekeeper's id when the pod is new or has a new address, and every scan
@@ -184,7 +184,7 @@ export class PodDirectory {
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
     if (this.shortfall === undefined) return [];
     const { podCount, atMs } = this.shortfall;
-    if (knownCount >= Math.min(podCount, USUAL_MEMBER_COUNT) || nowMs - atMs >= AWAIT_SUCCESSOR_MS) return [];
+    if (knownCount >= Math.min(podCount, USUAL_MEMBER_COUNT) || nowMs - atMs >= AWAIT_NEXT_POD_MS) return [];
     const strangers = this.shortfall.strangers.filter(
       (pod) => !pods.some(({ name, uid }) => name === pod && this.identified.has(uid)),
     );

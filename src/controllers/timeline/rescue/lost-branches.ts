@@ -2,7 +2,7 @@ import { earlierPlanOf, type RescueEntry } from '../../../api/rescue.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
-import type { Baseline } from '../../../domain/history/record.ts';
+import type { Baseline } from '../../../domain/history/baseline.ts';
 import { withOwedLsn } from '../../../domain/replicas/forgotten-commits.ts';
 import { beginsEarlier, relate, soundEnd } from '../../../domain/history/history.ts';
 import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';

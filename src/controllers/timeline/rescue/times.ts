@@ -1,6 +1,6 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { limits } from '../../../base/limits.ts';
-import { lastCommitSeenMs, type ReplacedSpan, withReplacedSpan } from '../../../domain/history/record.ts';
+import { lastCommitSeenMs, type ReplacedSpan, withReplacedSpan } from '../../../domain/history/baseline.ts';
 import { formatLsn, type Lsn, minLsn } from '../../../domain/lsn.ts';
 import { lostBytesOf, type RescueInput, type RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import type { Observed } from '../steps.ts';

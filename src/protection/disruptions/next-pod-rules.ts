@@ -4,7 +4,7 @@ import { type ClusterView, idOf, isReplaced, isWithheldFrom } from '../pods/clus
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
-import { successorOf } from '../pods/successor.ts';
+import { nextPodOf } from '../pods/next-pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
@@ -14,7 +14,7 @@ import type { Site } from '../proofs/site.ts';
 
 export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
 
-export interface SuccessorView extends ClusterView {
+export interface NextPodView extends ClusterView {
   readonly owners?: Owners;
   readonly rehearsals?: readonly Rehearsal[] | undefined;
   /** The nodes and volumes that each pod's replacement depends on, by the pod's UID. */
@@ -28,7 +28,7 @@ export interface SuccessorView extends ClusterView {
 }
 
 /** Findings which mean that the next pod might not start, or might not refill its disk. */
-export const OF_SUCCESSORS = [
+export const OF_NEXT_PODS = [
   'WebhookUnavailable',
   'PodRefused',
   'PodWouldNotStart',
@@ -47,11 +47,11 @@ export const INJECT_RESTORE: Advice = {
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /** The first finding which says that a new pod might not start, or might not refill its disk. `more` adds further reasons to look for. */
-export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Doubt | undefined {
-  return findingOf(view, ...OF_SUCCESSORS, ...more);
+export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
+  return findingOf(view, ...OF_NEXT_PODS, ...more);
 }
 
-export function whyRefused(view: SuccessorView, pod: Pod) {
+export function whyRefused(view: NextPodView, pod: Pod) {
   const kind = admissionOf(view, pod);
   const isRefused =
     kind === 'PodRefused' ||
@@ -60,9 +60,9 @@ export function whyRefused(view: SuccessorView, pod: Pod) {
   return isRefused ? { message: 'the API server would refuse the new pod', advice: CHECK } : undefined;
 }
 
-export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; advice: Advice } | undefined {
+export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; advice: Advice } | undefined {
   const [workload, injects] = [view.owners?.get(pod)?.workload, view.spec.protection?.injectRestore === true];
-  const next = workload === undefined && !injects ? pod : successorOf(pod, workload);
+  const next = workload === undefined && !injects ? pod : nextPodOf(pod, workload);
   const isSelected = rehearsalOf(view, pod)?.restore !== 'Unselected';
   const isInjected =
     injects &&
@@ -79,24 +79,24 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
  * restarts also go on if the operator lacks the permission for dry runs. That permission can be missing if somebody has upgraded the
  * operator's image, but not its RBAC rules.
  */
-export function whyUntried(view: SuccessorView, pod: Pod): string | false {
+export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};
   const isNeverTried =
     (restore === 'Webhook' && view.registration?.problem !== undefined) || isReplaced(view, idOf(view, pod));
   return admission === undefined && !isNeverTried && 'the new pod has not been tried in a dry run yet';
 }
 
-export function whyUnproven(view: SuccessorView, pod: Pod): string | false {
+export function whyUnproven(view: NextPodView, pod: Pod): string | false {
   return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that the API server accepts the new pod';
 }
 
-function admissionOf(view: SuccessorView, pod: Pod) {
+function admissionOf(view: NextPodView, pod: Pod) {
   if (view.rehearsals !== undefined) return rehearsalOf(view, pod)?.admission?.kind;
   const { reason } = findingOf(view, 'PodRefused', 'RestoreRefused') ?? {};
   return reason ?? (findingOf(view, 'WebhookUnavailable') === undefined ? undefined : 'NotInjected');
 }
 
-function findingOf({ findings, status }: SuccessorView, ...reasons: string[]): Doubt | undefined {
+function findingOf({ findings, status }: NextPodView, ...reasons: string[]): Doubt | undefined {
   return (findings ?? status.protection?.findings)?.find(({ reason }) => reasons.includes(reason));
 }
 

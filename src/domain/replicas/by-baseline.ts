@@ -9,7 +9,7 @@ import {
   relate,
   writerAt,
 } from '../history/history.ts';
-import { type Baseline, baselineFrom } from '../history/record.ts';
+import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import { lastUpTo } from '../fingerprint.ts';
 import { formatLsn, INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { generation, witnessBound } from '../membership.ts';

@@ -1,4 +1,4 @@
-import { doubtAboutSuccessor, OF_SUCCESSORS } from '../disruptions/successor-rules.ts';
+import { doubtAboutNextPod, OF_NEXT_PODS } from '../disruptions/next-pod-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
@@ -10,7 +10,7 @@ import { podsOf } from './facts.ts';
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
-  const doubt = view.status.protection?.findings.find(({ reason }) => OF_SUCCESSORS.includes(reason));
+  const doubt = view.status.protection?.findings.find(({ reason }) => OF_NEXT_PODS.includes(reason));
   return doubt?.message.concat(' ', doubt.fix);
 }
 
@@ -20,7 +20,7 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
  */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;
-  const reason = doubtAboutSuccessor(evidence)?.reason ?? status.protection?.withheld?.reason;
+  const reason = doubtAboutNextPod(evidence)?.reason ?? status.protection?.withheld?.reason;
   if (reason !== undefined) return `the new pod's empty disk would not be refilled (${reason})`;
   const [pod] = podsOf(evidence, id);
   const isProven = (pod === undefined ? rehearsals : [rehearsalOf(evidence, pod) ?? []].flat()).some(

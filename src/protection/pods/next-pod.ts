@@ -12,7 +12,7 @@ const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
  * The pod that the workload's controller would create to replace `pod`. If there is no workload, the new pod is assumed to have the same
  * spec as `pod`.
  */
-export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
+export function nextPodOf(pod: Pod, workload: Workload | undefined): Pod {
   const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;
   const common = {
     name,
