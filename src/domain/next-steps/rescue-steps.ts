@@ -35,6 +35,8 @@ interface Causes {
   FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
+  /** While a compute writes to a damaged replica, the pageserver is always behind that replica, whether or not it can read the WAL. */
+  ComputeOnDamaged: { readonly timelineId: TimelineId };
   ShardsDiffer: { readonly branch: Action };
   /**
    * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
@@ -136,6 +138,9 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       'A replica has later WAL that the pageserver cannot read: either there is a gap between the pageserver and that WAL, or that WAL belongs to another history.',
       branch,
     ),
+  ComputeOnDamaged: ({ timelineId }) => ({
+    problem: `A compute writes to a damaged replica, so the pageserver cannot get to the end of the WAL. ${stopCompute(timelineId)}If the pageserver then reads all commits, a rescue keeps the timeline.`,
+  }),
   ShardsDiffer: ({ branch }) =>
     goOnInBranch(
       "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",

@@ -57,6 +57,9 @@ function causeOfRefusal(
       return { kind, url: `${origin}/debug/v1/tenant/${tenantId}/timeline/${timelineId}/locate` };
     }
     case 'WalBehindGap':
+      return input.replicas.some(({ state, status }) => state === 'Damaged' && status?.compute === 'Streaming')
+        ? { kind: 'ComputeOnDamaged', timelineId }
+        : { kind, branch: branch() };
     case 'ShardsDiffer':
       return { kind, branch: branch() };
     case 'NoPreviousRecord':
