@@ -2,7 +2,8 @@ import { Failure } from '../../base/failure.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { possibleFork } from '../../domain/replicas/conflict.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
-import { SEGMENT_BYTES } from '../../domain/lsn.ts';
+import { PAGE_HEADER_BYTES_MAX } from '../../domain/history/history.ts';
+import { INVALID_LSN, SEGMENT_BYTES } from '../../domain/lsn.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './pageserver-commits.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -25,6 +26,8 @@ export async function checkPageserverHistory(
   const positions = cluster.pageservers?.positions;
   if (positions === undefined || ingested === undefined) return ingested;
   const { lowestLsn, shortfall } = ingested;
+  // Nothing on a safekeeper shows a crash of the pageserver. If a crash would cut the timeline off, do not wait for the next periodic read.
+  if (shortfall === undefined && dependsOnMemory(observation, ingested)) positions.read(timeline);
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
@@ -48,6 +51,14 @@ export async function checkPageserverHistory(
     isProven ||= isWithin === true && !record.memberFacts.damaged.includes(id);
   }
   return { ...ingested, isWithinRecord: isProven };
+}
+
+/** Whether all replicas begin after the pageserver's last upload, so that only the pageserver's memory has the WAL in between. */
+function dependsOnMemory(observation: Observation, { uploadedLsn = INVALID_LSN }: Ingested): boolean {
+  const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
+  return (
+    uploadedLsn !== INVALID_LSN && starts.length > 0 && starts.every((lsn) => lsn > uploadedLsn + PAGE_HEADER_BYTES_MAX)
+  );
 }
 
 function ignoreFailure(error: unknown): undefined {
