@@ -89,6 +89,8 @@ export class Reports {
   /** Judges the reason of an event, or the state in a status. */
   *ofReason(reason: unknown, message: unknown): Generator<Finding> {
     if (!this.isDataUntouched || !DATA_LOSS.has(reason)) return;
+    // The loss may be younger than the last check.
+    if (!this.world.neon.liveTimelines.every((each) => hasAllData(this.world, each))) return;
     const assuming = premisesOfCalm(this.world, this.knowledge);
     yield { kind: `${String(reason)} though no data is lost`, detail: String(message), assuming };
   }

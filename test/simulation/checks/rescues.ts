@@ -12,6 +12,7 @@ import type { Finding } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
+import { Lately } from './spell.ts';
 import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
 /** From these phases on, what the rescue does not keep is given up. */
@@ -20,6 +21,9 @@ const FINAL: ReadonlySet<string> = new Set(['Copying', 'Seeding', 'Resuming', 'A
 const SWEEP_S = 300 + ROUND_S;
 
 /** The last rescue of a timeline. */
+/** The referee looks once a second. */
+const IN_FLIGHT_S = 1.5;
+
 interface Decided {
   readonly plan: RescueEntry;
   /** The acknowledged WAL that some part still had, and that no later fault has taken. */
@@ -39,12 +43,14 @@ export class RescueChecks {
   private readonly decided = new Map<Timeline, Decided>();
   private readonly corrupted = new Set<Timeline>();
   private readonly failures: Finding[] = [];
+  private readonly lately: Lately;
   private faultAtMs = -Infinity;
 
   constructor(world: World, pageserver: Pageserver, knowledge: Knowledge) {
     this.world = world;
     this.pageserver = pageserver;
     this.knowledge = knowledge;
+    this.lately = new Lately(world.time);
     world.kubernetes.observers.add(({ plural }) => {
       if (plural === 'safekeepertimelines')
         for (const timeline of world.neon.liveTimelines) this.failures.push(...this.follow(timeline));
@@ -57,6 +63,10 @@ export class RescueChecks {
     yield* this.failures.splice(0);
     for (const timeline of neon.liveTimelines) {
       const { name } = timeline;
+      for (const each of neon.safekeepers) {
+        const { log, start = 0 } = each.replica(timeline) ?? {};
+        this.lately.note(`${name} has no WAL on ${each.id}`, log === undefined || log.end <= start);
+      }
       if (pageserver.corrupted.has(timeline) && !this.corrupted.has(timeline)) {
         this.corrupted.add(timeline);
         const assuming = {
@@ -100,7 +110,7 @@ export class RescueChecks {
       if (starvedS > (timeline.hasLostCommits ? SWEEP_S : ROUND_S))
         yield {
           kind: '"Safe" while the pageserver cannot go on',
-          detail: resources.describe(timeline),
+          detail: `${describeLeft(world, timeline)}; ${resources.describe(timeline)}`,
           assuming: {
             'A timeline was seen': knowledge.of(timeline).exists,
             'Members were seen': knowledge.knowsMembers(timeline),
@@ -166,7 +176,10 @@ export class RescueChecks {
     const { id } = safekeeper;
     const { log, start = 0 } = safekeeper.replica(timeline) ?? {};
     const hasWal = log !== undefined && log.end > start && log.history.at(-1)?.term !== 0;
-    if (hasWal && !rescueOf(this.world, timeline)?.deletes.includes(id))
+    // Neon has no deletion on a condition, so a compute may write to an empty replica while the request is on its way.
+    const isInFlight =
+      timeline.compute !== undefined && this.lately.was(`${timeline.name} has no WAL on ${id}`, IN_FLIGHT_S);
+    if (hasWal && !isInFlight && !rescueOf(this.world, timeline)?.deletes.includes(id))
       yield { kind: 'a replica is deleted without consent', detail: `${timeline.name} on ${id}` };
   }
 
