@@ -3,7 +3,7 @@ import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { namePageserver } from './late-rescue.ts';
 import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod } from './restart.ts';
-import { undoReplacements } from './timeline-steps.ts';
+import { setRecovery, undoReplacements } from './timeline-steps.ts';
 
 // For each cause that stops a rescue, what a person should do.
 
@@ -46,6 +46,8 @@ interface Causes {
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
   BranchPointLost: object;
+  /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
+  FenceForbidden: { readonly id: SafekeeperId };
   /** A seal has to be lifted. If a compute that waits for the timeline must be stopped first, `waitingCompute` is the timeline's id. */
   SealInTheWay: {
     readonly id: SafekeeperId;
@@ -170,6 +172,10 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     };
   },
   BranchPointLost: () => ({ problem: BRANCH_POINT_LOST }),
+  FenceForbidden: ({ id }) => ({
+    problem: `Safekeeper ${id} gets no copy while a compute is connected, because spec.recovery.fencing is Never. Allow a short pause of the compute's commits.`,
+    action: setRecovery('Cluster', 'fencing', 'Always'),
+  }),
   SealInTheWay: ({ id, lift, waitingCompute }) => {
     // A waiting compute must be stopped before the seal is lifted, or the compute creates an empty replica. Removing that replica would
     // take a restart of the pod, and during that restart `restore` would seal all timelines again.

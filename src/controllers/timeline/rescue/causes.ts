@@ -6,11 +6,13 @@ import { findFormerHolder, setKey } from '../../../domain/members/recovery-membe
 import { areMajority, USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { RescueCause } from '../../../domain/next-steps/rescue-steps.ts';
 import type { PodStop } from '../../../domain/next-steps/restart.ts';
-import { hasAnswered } from '../../../domain/observation.ts';
+import { answersOf, hasAnswered } from '../../../domain/observation.ts';
+import { isConnected } from '../../../domain/recovery/fence.ts';
 import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
+import { covers } from '../../../domain/start/restore-failure.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { podRestartOf, replacedMajority, setRecovery } from '../advise.ts';
@@ -161,6 +163,17 @@ export function unreadStorage(
   if (step.kind === 'Restart' && failure === undefined) return undefined;
   const skip = { key: annotations.rescue, value: `${rescue.id} skip-partial-segments` };
   return { kind: 'StorageUnread', id: step.id, failure, skip };
+}
+
+/** Whether `restore` has refused its last copy because of `fencing: Never`, and would refuse again after another restart. */
+export function isFenceForbidden({ cluster, record, observation }: Observed, id: SafekeeperId): boolean {
+  const { failure } = cluster.repairOutlooks.of(id);
+  return (
+    cluster.spec.recovery.fencing === 'Never' &&
+    failure?.reason === 'WaitingForCompute' &&
+    covers(failure, [record.name.key]) &&
+    answersOf(observation).some(isConnected)
+  );
 }
 
 function podStopOf({ cluster }: Observed, id: SafekeeperId): PodStop {

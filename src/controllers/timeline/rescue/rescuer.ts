@@ -35,7 +35,7 @@ import { voidOldHorizons } from './old-horizons.ts';
 import { findTimes } from './times.ts';
 import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
-import { disabled, inTheWay, refused, tombstone, unreadStorage } from './causes.ts';
+import { disabled, inTheWay, isFenceForbidden, refused, tombstone, unreadStorage } from './causes.ts';
 import { describeStep } from './wording.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { NO_COMMAND } from '../../../api/command.ts';
@@ -164,6 +164,9 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
+        return isFenceForbidden(observed, step.id)
+          ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
+          : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
       case 'CannotProbe':
         return { step, rescue, obstacle: unreadStorage(input, rescue, step) };
       case 'Refuse':
