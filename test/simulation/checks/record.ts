@@ -33,7 +33,8 @@ export class CommitRecord {
   /** `shown` is what sound replicas show now; undefined while the operator cannot watch. */
   update(shown: Commits | undefined): void {
     const { nowMs } = this.time;
-    this.unread = this.unread.filter(({ id }) => shown?.has(id));
+    // A safekeeper that restarts may forget a commit position before the operator has read it.
+    this.unread = this.unread.filter(({ id, log }) => log.end <= (shown?.get(id)?.end ?? -1));
     if (shown === undefined) return void (this.unstored = []);
     for (const [id, log] of shown) this.unread.push({ id, log, dueMs: nowMs + ROUND_S * 1_000 });
     for (const { id, log } of takeDue(this.unread, nowMs)) this.read.set(id, log);
