@@ -67,7 +67,9 @@ export function planWithoutDonor(
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}).`,
+      usable.length === 0
+        ? `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}).`
+        : `Too many replicas lack known commits, so at least one of them was rolled back or created again (${summary(replicas)}).`,
       'If you delete this object instead, the replicas are accepted as they are.',
     );
   }
