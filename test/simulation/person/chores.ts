@@ -51,7 +51,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach((world, each) => world.deletePod(each)),
   },
   'adds the safekeeper again': {
-    words: /[Aa]dd it (again|to the cluster)/,
+    words: /[Aa]dd (it again|(it|that safekeeper) to the cluster)/,
     applies: ({ unlisted }, { safekeepers }) => safekeepers.some(({ id }) => unlisted.has(id)),
     ...forEach((world, each) => (world.setListed(each, true), world.retired.has(each.id) || bringBack(world, each))),
   },
