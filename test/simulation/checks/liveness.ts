@@ -51,7 +51,10 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (podless) return yield { kind: 'a safekeeper does not start', detail: `${podless.id}: ${resources.describe()}` };
 
   const isSealed = (timeline: Timeline) => world.inService.some(({ seals }) => seals.has(timeline));
-  for (const timeline of neon.liveTimelines.filter((each) => canHeal(world, each) && !isStillHollow(knowledge, each))) {
+  // A seal is lifted by a restart, which a timeline with a hollow replica holds up.
+  const waitsForPerson = (timeline: Timeline) =>
+    (isSealed(timeline) ? neon.liveTimelines : [timeline]).some((each) => isStillHollow(knowledge, each));
+  for (const timeline of neon.liveTimelines.filter((each) => canHeal(world, each) && !waitsForPerson(each))) {
     const found = (kind: string): Finding => ({
       kind,
       detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)}`,
