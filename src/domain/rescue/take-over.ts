@@ -87,7 +87,10 @@ function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Pres
 function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Present[]): RescueStep {
   const { isReplayed } = rescue;
   const silent = present.find(({ status }) => status === undefined);
-  if (silent?.answer?.kind === 'NotFound') return enter(input, rescue, { phase: 'Seeding', isReplayed });
+  // A seed may have been lost again, or an old disk may have taken its place. Never change the term history of such a replica.
+  const hasOldReplica = present.some(({ status }) => status !== undefined && status.timelineStartLsn !== rescue.lsn);
+  if (silent?.answer?.kind === 'NotFound' || hasOldReplica)
+    return enter(input, rescue, { phase: 'Seeding', isReplayed });
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
   const [naming] = present.flatMap(({ id, status }) =>
     status === undefined ? [] : (nameWriter(input, rescue, id, status) ?? []),
