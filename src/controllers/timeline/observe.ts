@@ -68,11 +68,32 @@ async function read(
   ids: readonly SafekeeperId[],
   signal: AbortSignal,
 ): Promise<Observation> {
-  const reads = await withSurvivorLast(context, await readAll(context, ids, signal), signal);
+  const reads = await withSurvivorLast(
+    context,
+    await withStartedCompute(context, await readAll(context, ids, signal), signal),
+    signal,
+  );
   const { rescue } = context;
   return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.way === 'Pageserver'
     ? withoutTraces(reads)
     : reads;
+}
+
+/**
+ * Reads a timeline that was healthy a second time, if its compute streams to one replica and is only connected to another. The compute may
+ * have begun to stream between the two reads, which would raise a false alarm. All replicas are read again, because the others would seem
+ * to lack the WAL that has come meanwhile.
+ */
+async function withStartedCompute(
+  context: ReconcileContext,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const { verdict } = context.record;
+  if (verdict === undefined || verdict.needsAttention || verdict.witnesses.length < verdict.memberCount) return reads;
+  const states = new Set(answersOf(reads).map(({ status }) => status.compute));
+  const isStarting = states.has('Streaming') && states.has('Connected');
+  return isStarting ? await readAll(context, [...reads.keys()], signal) : reads;
 }
 
 /**
@@ -223,11 +244,12 @@ async function findDisowned(
   reads: Observation,
   signal: AbortSignal,
 ): Promise<SafekeeperId | undefined> {
+  if (ownership === undefined || record.verdict?.isRemarkable !== true) return undefined;
   const id = [...reads.keys()].find((each) => {
     const { backoff } = repairOutlooks.of(each);
     return backoff?.result === 'Failed' && backoff.timelines.includes(record.name.key);
   });
-  if (ownership === undefined || id === undefined) return undefined;
+  if (id === undefined) return undefined;
   return (await ownership.of(id, timeline, clock.monotonicMs(), signal, 'Existence')) === 'Deleted' ? id : undefined;
 }
 

@@ -122,8 +122,8 @@ function judge(
 }
 
 /**
- * The replicas that may seem to be hollow or to lag only because they were read before their peers, and the WAL advanced or a
- * compute was elected in between. The caller reads them again, or a busy timeline would raise false alarms.
+ * The replicas that may seem to be hollow or to lag only because they were read before their peers, and the WAL advanced in between. The
+ * caller reads them again, or a busy timeline would raise false alarms.
  */
 export function readTooEarly(observation: Observation): SafekeeperId[] {
   const readings = [...observation.values()];
@@ -131,12 +131,9 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
     if (answer.kind !== 'Status') return [];
     const later = readings.filter((peer) => peer.id !== id && peer.finishedMs > startedMs);
     const statuses = later.flatMap((peer) => (peer.answer.kind === 'Status' ? [peer.answer.status] : []));
-    const { compute, flushLsn, term } = answer.status;
-    const isBehind = statuses.some((peer) =>
-      compute === 'Streaming'
-        ? flushLsn + READ_SKEW_BYTES < peer.commitLsn
-        : peer.compute === 'Streaming' && (compute === 'Connected' || peer.term > term),
-    );
+    const { compute, flushLsn } = answer.status;
+    const isBehind =
+      compute === 'Streaming' && statuses.some(({ commitLsn }) => flushLsn + READ_SKEW_BYTES < commitLsn);
     return isBehind || hollowness(answer.status, statuses) !== undefined ? [id] : [];
   });
 }
