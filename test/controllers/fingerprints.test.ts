@@ -7,14 +7,14 @@ import { relate } from '../../src/domain/history/history.ts';
 import { findConflict } from '../../src/domain/replicas/conflict.ts';
 import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
 import { SILENT } from '../support/domain/observations.ts';
-import { changed, recordOf, written } from '../support/domain/rescues.ts';
+import { changed, baselineOf, written } from '../support/domain/rescues.ts';
 
 const MIB = 2 ** 20;
 const [START, OLD_END, NEW_END] = [16 * MIB, 17 * MIB, 18 * MIB];
 const sha256 = (text: string) => createHash('sha256').update(text).digest('hex');
 const upTo = (end: number, more = {}) =>
   changed(written(end, [2, START]), { horizonLsn: BigInt(START), computes: 0, ...more });
-const BASELINE = recordOf(upTo(OLD_END), {
+const BASELINE = baselineOf(upTo(OLD_END), {
   fingerprint: {
     fromLsn: BigInt(OLD_END - 65_536),
     lsn: BigInt(OLD_END),
@@ -62,7 +62,7 @@ const all = (value: string) => [value, value, value];
 
 test('an idle timeline costs no request, also without a fingerprint', async () => {
   expect((await read(upTo(OLD_END), all('first'))).requests).toEqual([]);
-  expect((await read(upTo(OLD_END), all('first'), { baseline: recordOf(upTo(OLD_END)) })).requests).toEqual([]);
+  expect((await read(upTo(OLD_END), all('first'), { baseline: baselineOf(upTo(OLD_END)) })).requests).toEqual([]);
 });
 
 test('an offloaded timeline is not woken, and raises no alarm', async () => {

@@ -3,13 +3,13 @@ import { planEntry } from '../../../src/api/rescue.ts';
 import { learnLostBranches } from '../../../src/controllers/timeline/rescue/lost-branches.ts';
 import { Rescuer } from '../../../src/controllers/timeline/rescue/rescuer.ts';
 import { NO_BRANCH_FACTS } from '../../../src/domain/rescue/branch-facts.ts';
-import { ALL_LOST, position, recordOf, situation, TIMELINE, written } from '../../support/domain/rescues.ts';
+import { ALL_LOST, position, baselineOf, situation, TIMELINE, written } from '../../support/domain/rescues.ts';
 
 // Two histories diverge at 500. A plan has listed a branch at 800, and then the pageserver ends the conflict at 1,000.
 
 const BRANCH = 'c'.repeat(32);
-const IN_CONFLICT = recordOf(written(500, [1, 100]), { conflict: [] });
-const ENDED = recordOf(written(1_000, [1, 100]), { replacedBytes: 400n });
+const IN_CONFLICT = baselineOf(written(500, [1, 100]), { conflict: [] });
+const ENDED = baselineOf(written(1_000, [1, 100]), { replacedBytes: 400n });
 const { input, planned, plan } = situation(ALL_LOST);
 const STORED = { baseline: { conflict: [] }, rescue: { ...planEntry(plan), phase: 'Planned', lostBranches: [BRANCH] } };
 

@@ -4,7 +4,7 @@ import { NEVER_ABORTED } from '../../../src/base/deadline.ts';
 import { checkPageserverHistory } from '../../../src/controllers/timeline/pageserver-history.ts';
 import { lsn, SEGMENT_BYTES } from '../../../src/domain/lsn.ts';
 import { id } from '../../support/domain/observations.ts';
-import { changed, recordOf, situation, TIMELINE, written } from '../../support/domain/rescues.ts';
+import { changed, baselineOf, situation, TIMELINE, written } from '../../support/domain/rescues.ts';
 
 const GARBAGE = { kind: 'Read', sha256: createHash('sha256').update(Buffer.of(0x55)).digest('hex') };
 
@@ -15,7 +15,7 @@ test.each([
   const replica = changed(written(5_000, [2, 100]), { walSegmentSize: SEGMENT_BYTES });
   const context = {
     timeline: TIMELINE,
-    record: { positions: { baseline: recordOf(replica) }, memberFacts: { damaged } },
+    record: { positions: { baseline: baselineOf(replica) }, memberFacts: { damaged } },
     cluster: {
       safekeepers: new Map([[id(1), { client: { walDigest: async () => GARBAGE } }]]),
       pageservers: { positions: { standsUnchecked: () => true } },
