@@ -15,7 +15,7 @@ import { discoverySchema, type PodDiscovery } from './discovery.ts';
 import { celDuration, choice, duration, flag, safekeeperId, text, toSafekeeperId, URL_FORM } from './fields.ts';
 import { listMap } from './lists.ts';
 import { type PageserverSettings, pageserversSchema } from './pageservers.ts';
-import { protectionSchema, type ProtectionSettings } from './protection.ts';
+import { protectionSchema, type ProtectionSettings } from './protection-spec.ts';
 import { recoverySchema, type RecoverySettings } from './recovery.ts';
 import { withRule } from './rules.ts';
 

@@ -1,4 +1,4 @@
-import type { ProtectionSettings } from '../../api/protection.ts';
+import type { ProtectionSettings } from '../../api/protection-spec.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { listIfPossible } from '../api-calls.ts';

@@ -1,4 +1,4 @@
-import type { ProtectionSettings } from '../../api/protection.ts';
+import type { ProtectionSettings } from '../../api/protection-spec.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { type Secret, SECRETS } from '../../kube/core-objects.ts';

@@ -1,5 +1,5 @@
 import type { V1MutatingWebhookConfiguration } from '@kubernetes/client-node';
-import type { ProtectionSettings } from '../../api/protection.ts';
+import type { ProtectionSettings } from '../../api/protection-spec.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
