@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import type { TimelineRecord } from '../state/record.ts';
-import type { Invalidated } from '../state/table.ts';
+import type { Invalidated } from '../state/invalidated.ts';
 import { wantsObject } from '../timeline/objects.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { scanCluster } from '../access/inventory/inventory.ts';

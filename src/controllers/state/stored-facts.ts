@@ -1,13 +1,14 @@
 import { baselineEntry, fieldsOfEntry } from '../../api/baseline-fields.ts';
 import { bounds } from '../../api/bounds.ts';
 import { idEntries, parseIds } from '../../api/cluster-records.ts';
+import { mergePositions } from '../../api/merge-positions.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { needsSeeds } from '../../api/rescue.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/history/baseline.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
@@ -115,3 +116,21 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
  * greater age. The positions in the ledger are always more recent than those in a status.
  */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;
+
+/**
+ * Completes the facts from a SafekeeperTimeline's status with the deletions and bad replicas that are stored in the cluster's status. The
+ * cluster's status knows more if the API server has refused the latest writes to the SafekeeperTimeline.
+ */
+export function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
+  const stored = facts.memberFacts;
+  const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
+  const base = other.replaced.length > stored.replaced.length ? other : stored;
+  return {
+    memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
+    // If the cluster's status names hollow replicas, take the WAL positions from the cluster's status alone. Those positions show which WAL
+    // the hollow replicas lack.
+    positions:
+      other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
+    losses: facts.losses,
+  };
+}

@@ -1,5 +1,4 @@
 import type { LedgerEntry } from '../../api/ledger.ts';
-import { mergePositions } from '../../api/merge-positions.ts';
 import { unpackBranches } from '../../api/packed-branches.ts';
 import { hasBranchFacts } from '../../domain/rescue/branch-facts.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
@@ -10,29 +9,16 @@ import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
 import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
-import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
+import { EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
 import type { Ownership } from '../../recovery/access/ownership.ts';
 import { parseTimelineKey, TimelineNames } from '../../recovery/access/timeline-names.ts';
-import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { findInvalidated, type Invalidated } from './invalidated.ts';
 import { timelineIdOf } from './timeline-keys.ts';
 import { LedgerGap } from './ledger-gap.ts';
 import { StoredRecords } from './stored-records.ts';
-import { type Facts, type RecordObserver, TimelineRecord } from './record.ts';
+import { type RecordObserver, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
-import { factsOf } from './stored-facts.ts';
-
-/**
- * Timelines whose verdicts a scan has shown to be out of date. A *verdict* is the result of a timeline's last
- * reconcile.
- */
-export interface Invalidated {
-  /** Timelines for which a safekeeper's list contradicts the last reconcile, so that a replica may be lost. */
-  readonly contradicted: readonly TimelineRecord[];
-  /** Timelines whose last reconcile was already contradicted by an earlier scan, and that have not been read since. */
-  readonly stillContradicted: readonly TimelineRecord[];
-  /** Timelines on a safekeeper that has restarted, and whose files may therefore have changed. */
-  readonly restarted: readonly TimelineRecord[];
-}
+import { factsOf, withWarnings } from './stored-facts.ts';
 
 /**
  * All timelines of one cluster, each as a `TimelineRecord` with everything that the operator knows about the timeline. This table is the
@@ -301,7 +287,6 @@ export class TimelineTable {
    * Updates the table from a scan. `expected` has the safekeepers that should respond. It is empty while the operator has not yet
    * identified all safekeepers of the cluster.
    */
-  // oxlint-disable-next-line complexity
   follow(
     now: Inventory,
     expected: readonly SafekeeperView[],
@@ -313,14 +298,7 @@ export class TimelineTable {
     // counted, none was deleted. Compare the two numbers before this scan adds timelines to the table, because newly created timelines
     // would distort the comparison.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
-    const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
-    const isSame = ({ id, state, timelines }: SafekeeperView) =>
-      before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-    // If no safekeeper's list of timelines has changed, skip the timelines that were last read before the previous scan. That scan has
-    // already compared them with the same lists.
-    const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
-    const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
     // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
     // member.
     const departed = this.holders().filter((id) => !now.views.has(id));
@@ -337,33 +315,13 @@ export class TimelineTable {
         const { verdict, memberFacts } = record;
         if (verdict === undefined && memberFacts.members.length === 0)
           record.learn({ memberFacts: withHolder(memberFacts) });
-        if (isOlder(record) && verdict?.having.includes(id) === false && !verdict.unanswered.includes(id))
-          contradicted.add(record);
       }
       for (const [key, timeline] of ownership?.lastListOf(id) ?? []) if (!this.records.has(key)) this.add(timeline);
     }
     if (isFirst) this.confirmUnless((count, gap) => count >= gap.timelineCount);
-    const { changed, restarted } = compareScans(before, now);
-    const unread: TimelineRecord[] = [];
-    const stillContradicted: TimelineRecord[] = [];
-    // Look for missing timelines only in lists that are shorter than the table. Every listed timeline is in the table by now, so a list of
-    // the same size lacks none.
-    const incomplete = reachable.filter(({ timelines }) => timelines?.size !== this.records.size);
-    for (const record of this.records.values()) {
-      const isUnlisted = (id: SafekeeperId) =>
-        incomplete.some((view) => view.id === id && view.timelines?.has(record.name.key) === false);
-      const { verdict, memberFacts } = record;
-      const seemsLost = () =>
-        memberFacts.members.some(isUnlisted) ||
-        memberFacts.holders.length < Math.min(USUAL_MEMBER_COUNT, reachable.length);
-      const isLost = verdict === undefined ? seemsLost() : isOlder(record) && verdict.having.some(isUnlisted);
-      if (isLost) contradicted.add(record);
-      else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
-      if (record.isStale && !contradicted.has(record) && verdict?.having.some(isUnlisted) === true)
-        stillContradicted.push(record);
-    }
+    const { unread, ...invalidated } = findInvalidated(this.records, before, now);
     const nowMs = this.clock.monotonicMs();
-    for (const record of [...contradicted, ...unread]) record.invalidateVerdict(nowMs);
+    for (const record of [...invalidated.contradicted, ...unread]) record.invalidateVerdict(nowMs);
 
     this.lastScan = now;
     this.lastCounts = new Map(
@@ -378,11 +336,7 @@ export class TimelineTable {
       this.closeGap();
     }
     this.names.keepOnly(this.records);
-    return {
-      contradicted: [...contradicted],
-      stillContradicted,
-      restarted: unread.filter((record) => restarted.some((id) => record.involves(id))),
-    };
+    return invalidated;
   }
 
   /** The lost replicas that the storm brake counts. A replica counts if it once existed, and if its timeline can still be restored. */
@@ -445,22 +399,4 @@ export class TimelineTable {
     for (const { memberFacts } of this.records.values()) allMemberFacts.add(memberFacts);
     return [...allMemberFacts];
   }
-}
-
-/**
- * Completes the facts from a SafekeeperTimeline's status with the deletions and bad replicas that are stored in the cluster's status. The
- * cluster's status knows more if the API server has refused the latest writes to the SafekeeperTimeline.
- */
-function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
-  const stored = facts.memberFacts;
-  const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
-  const base = other.replaced.length > stored.replaced.length ? other : stored;
-  return {
-    memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
-    // If the cluster's status names hollow replicas, take the WAL positions from the cluster's status alone. Those positions show which WAL
-    // the hollow replicas lack.
-    positions:
-      other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
-    losses: facts.losses,
-  };
 }
