@@ -2,7 +2,6 @@ import { assert } from '../base/assert.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
-import { minLsn } from '../domain/lsn.ts';
 import { replanDelayMs, retryDelayMs, urgentDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
@@ -16,14 +15,11 @@ import type { KnownTimeline } from './inventory.ts';
 import { knownMembers } from '../domain/members/known-members.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
-import { hasMoreThanIsLeft, whyOutdated } from '../domain/start/outdated.ts';
-import type { Baseline } from '../domain/history/baseline.ts';
-import { isRelayFrom, isSeed, objectionToSeed, type Seed } from '../domain/rescue/seed.ts';
-import { REMOTE_WAL_UNREADABLE } from '../domain/start/restore-failure.ts';
+import { whyOutdated } from '../domain/start/outdated.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
-import type { RemoteTail } from './remote-tail.ts';
+import { plantSeed, putBack } from './rescue-replicas.ts';
 import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
@@ -35,7 +31,6 @@ export type Step =
 
 type Act = Extract<OwnDecision, { kind: 'Act' }>;
 
-const PLANTED = { donor: undefined, setAside: undefined };
 const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** A rescue may restart several pods together. They start some seconds apart, and each needs the answers of the others. */
@@ -98,8 +93,7 @@ export class TimelineRestore implements AsyncDisposable {
     // Only the peers' statuses prove that a replica is hollow.
     const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
     const step =
-      (fault?.state === 'Sealed' ? await this.putBack(signal) : undefined) ??
-      (await this.plant(signal)) ??
+      (await this.followRescue(fault?.state === 'Sealed', signal)) ??
       (isBad ? undefined : await this.keep(signal)) ??
       (await this.recover(signal));
     if (step.kind === 'Ended' && step.outcome.kind === 'Restored') faults.delete(key);
@@ -123,86 +117,15 @@ export class TimelineRestore implements AsyncDisposable {
     await this.prefix?.[Symbol.asyncDispose]();
   }
 
-  /**
-   * Puts the old replica back from quarantine, if a person has accepted a loss and that replica makes the loss smaller. Otherwise
-   * returns undefined.
-   */
-  private async putBack(signal: AbortSignal): Promise<Step | undefined> {
-    const { map, own, log } = this.context;
-    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
-    const told = this.context.told.timelines.get(formatTenantTimelineId(id));
-    const baseline = told?.positions().baseline;
-    if (told?.acceptedLoss === undefined || baseline === undefined) return undefined;
-    const setAside = await own.findSetAside(id, signal);
-    if (setAside === undefined) return undefined;
-    if (!hasMoreThanIsLeft(setAside.status, baseline, told.seed, await this.recovery.read(signal))) return undefined;
-    if (!(await setAside.putBack(map, minLsn(setAside.status.flushLsn, baseline.endLsn)))) return undefined;
-    log.warn(
-      { tenant: id.tenantId, timeline: id.timelineId },
-      'an outdated replica is put back from quarantine, because no other replica has more WAL',
-    );
-    return ended({ kind: 'Restored', ...PLANTED, flushLsn: setAside.status.flushLsn });
-  }
-
-  /**
-   * Creates the seed that a rescue asks for. Undefined if no seed is wanted here, or if the timeline has meanwhile gone on
-   * without it.
-   */
-  private async plant(signal: AbortSignal): Promise<Step | undefined> {
-    const { map, log } = this.context;
-    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
-    const told = this.context.told.timelines.get(formatTenantTimelineId(id));
-    if (told?.seed === undefined || told.isDeleted) return undefined;
-    const { seed } = told;
-    const present = this.present();
-    const status = present === undefined ? undefined : ownStatus(present);
-    if (status !== undefined && (isSeed(status, seed) || (seed.isProbe === true && isRelayFrom(status, seed))))
-      return ended({ kind: 'Restored', ...PLANTED, flushLsn: status.flushLsn });
-    const objection = objectionToSeed(
-      seed,
-      { id: map.safekeeperId, status },
-      await this.recovery.read(signal),
-      told.positions().baseline,
-    );
-    if (objection?.isFinal === false)
-      return this.waitForAnswers(`The rescue waits: ${objection.message}.`, SEED_PATIENCE);
-    if (objection !== undefined) {
-      log.info(
-        { tenant: id.tenantId, timeline: id.timelineId, problem: objection.message },
-        "the rescue's new, empty replica is not created",
-      );
-      return undefined;
-    }
-    return ended(await this.probeAndPlant(seed, told.positions().baseline, signal));
-  }
-
-  /**
-   * Creates the seed, or a relay if a probe finds later WAL in remote storage. If remote storage cannot be read, nothing is
-   * created, because it may have such WAL.
-   */
-  private async probeAndPlant(
-    seed: Seed,
-    baseline: Baseline | undefined,
-    signal: AbortSignal,
-  ): Promise<TimelineOutcome> {
-    const { map, own, claimDirectory, findRemoteTail, probes } = this.context;
-    if (seed.isProbe === true && findRemoteTail === undefined) {
-      const message = 'The restore container has no access to remote storage.';
-      return { kind: 'Failed', reason: REMOTE_WAL_UNREADABLE, message };
-    }
-    using _permit = seed.isProbe === true ? await probes.acquire(signal) : undefined;
-    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
-    let tail: RemoteTail | undefined;
-    try {
-      if (seed.isProbe === true) tail = await findRemoteTail?.(id, seed, baseline, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      return { kind: 'Failed', reason: REMOTE_WAL_UNREADABLE, message: `${describeError(error)}.` };
-    }
-    await claimDirectory();
-    const relayUntilLsn = tail?.endLsn ?? seed.relayUntilLsn;
-    const setAside = await own.plant(map, id, { ...seed, relayUntilLsn }, tail?.lastSegment);
-    return { kind: 'Restored', ...PLANTED, flushLsn: relayUntilLsn ?? seed.lsn, setAside };
+  /** The step that a person's decision to accept a loss asks for. Undefined if the replica is to be kept or copied as usual. */
+  private async followRescue(isSealed: boolean, signal: AbortSignal): Promise<Step | undefined> {
+    const { context, known, recovery } = this;
+    const id = { tenantId: known.tenantId, timelineId: known.timelineId };
+    const result =
+      (isSealed ? await putBack(context, id, recovery, signal) : undefined) ??
+      (await plantSeed(context, id, recovery, signal));
+    if (result === undefined) return undefined;
+    return result.kind === 'Unanswered' ? this.waitForAnswers(result.message, SEED_PATIENCE) : ended(result);
   }
 
   /** The step for a replica that is on the disk and stays there. Undefined if there is no replica, or if it is to be replaced. */
