@@ -101,3 +101,25 @@ test('a rescue advises correcting spec.members if the storage controller has mig
   const { action } = stepOfRescue(refused(observed, input, 'ConfigurationUnknown'));
   expect(action).toEqual({ kind: 'SetTimeline', spec: { members: [1, 2, 4] } });
 });
+
+/** Safekeeper 1 has an intact replica. Safekeepers 2 and 3 are in the given states. */
+function adviseOnTooFew(states: readonly string[], managed: readonly SafekeeperId[], ...refusals: Blocker[]) {
+  const all = [1n, ID, 3n];
+  const replicas = ['Present', ...states].map((state, index) => ({ id: all[index], state }));
+  const input = { replicas, managed, members: { all, sets: [all] } } as unknown as RescueInput;
+  return stepOfRescue(refused(observedWith(...refusals), input, 'TooFewSafekeepers'));
+}
+
+test('if a majority runs but cannot load its replicas, a pod with restore is restarted', () => {
+  const { problem, action } = adviseOnTooFew(['Corrupt', 'Corrupt'], [ID]);
+  expect(problem).toMatch(/^Safekeeper 2 cannot load its replica\. Restart its pod/);
+  expect(action).toEqual({ kind: 'Repair', safekeeper: 2 });
+  expect(adviseOnTooFew(['Corrupt', 'Corrupt'], [ID], CORDONED).action).toEqual({
+    kind: 'Uncordon',
+    nodes: ['node-2'],
+  });
+});
+
+test('without restore, a person moves the replica that cannot be loaded', () => {
+  expect(adviseOnTooFew(['Corrupt', 'Unknown'], []).action?.kind).toBe('Quarantine');
+});
