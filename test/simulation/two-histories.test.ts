@@ -181,6 +181,48 @@ test.each([
     }),
 );
 
+// A real Neon has shown this order of answers.
+test('no plan gives up the history of the pageserver, if it first answers while the replicas are read', () =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    await it.stopComputes();
+    await world.pass(5);
+    pageserver.upload();
+    world.backUp();
+    await it.restartComputes(20);
+    await it.stopComputes();
+    await world.pass(200);
+    world.operator.kill();
+    it.strike([1, 2, 3], 'Snapshot', () => pageserver.crash());
+    await it.restartComputes(60);
+
+    const after = (ms: number) => new Promise<void>((resolve) => world.time.after(ms, resolve));
+    let onDigest = () => {};
+    const digestAsked = new Promise<void>((resolve) => (onDigest = resolve));
+    let isFirstDigest = true;
+    world.network.proxyOf = (origin) => ({
+      async serve(request, server) {
+        if (origin === PAGESERVER_URL) await digestAsked;
+        else if (request.isFingerprint && isFirstDigest) {
+          isFirstDigest = false;
+          await after(2_000);
+          onDigest();
+          await after(1_000);
+        }
+        return await server(request);
+      },
+    });
+    const survivors = new Set<number | undefined>();
+    world.time.every(
+      1,
+      () => it.entryOf(timeline)?.phase === 'Planned' && survivors.add(it.entryOf(timeline)!.survivor),
+    );
+    world.operator.start();
+    await it.untilPlanned();
+    expect([...survivors], it.describe()).not.toContain(undefined);
+  }));
+
 test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is found, with a %s compute', (compute) =>
   play(async (it) => {
     const { world, pageserver } = it;

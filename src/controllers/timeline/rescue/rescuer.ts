@@ -99,10 +99,11 @@ export class Rescuer {
       return withResult(observed, acted);
     const reading = readPageserver(observed);
     const answer = reading?.answer;
-    // Make no plan if the pageserver has advanced since the replicas were read. Read the replicas again first.
-    const isNewer = answer?.kind === 'Position' && answer.highestLsn > (observed.ingested ?? answer).highestLsn;
-    if (isNewer) cluster.enqueue(record, 'user');
-    if (reading === undefined || isNewer) return { ...acted, rescuing: { entry: status.rescue } };
+    // The replicas were compared with the pageserver's position as it was known before they were read. If that was another position, or
+    // none, read the replicas again first. A plan without that comparison could give up the very history that the pageserver has.
+    const isUncompared = answer?.kind === 'Position' && answer.highestLsn !== observed.ingested?.highestLsn;
+    if (isUncompared) cluster.enqueue(record, 'user');
+    if (reading === undefined || isUncompared) return { ...acted, rescuing: { entry: status.rescue } };
     const input = await gatherInput(observed, { input: ordinary, planned: acted.planned }, members, reading, signal);
     return await this.decide(observed, acted, input, reading.ageMs <= READING_AGE_MAX_MS, signal);
   }
