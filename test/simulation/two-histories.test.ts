@@ -5,6 +5,7 @@ import { Hour, hour, TYPICAL } from './hour.ts';
 import { json, type Server } from './machine/network.ts';
 import { PAGESERVER_URL } from './neon/pageserver.ts';
 import { TENANT_ID, Timeline } from './neon/timeline.ts';
+import { Terminal } from './person/terminal.ts';
 
 /** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
 async function play(script: (it: Hour) => Promise<void>): Promise<void> {
@@ -241,7 +242,11 @@ test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is 
 
     world.operator.start();
     await world.pass(10);
-    expect(world.resources.describe(timeline)).toContain('Two different histories');
+    const { text } = await new Terminal(world).runPlugin(['-n', 'neon']);
+    for (const view of [world.resources.describe(timeline), world.resources.describe(), text]) {
+      expect(view).toContain('Two different histories');
+      expect(view).not.toContain('bring it back');
+    }
     await it.untilPlanned();
     expect(it.entryOf(timeline)!.walLostBytes).toBeGreaterThan(0);
     await it.decideUntilSafe();

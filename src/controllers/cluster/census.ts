@@ -24,6 +24,8 @@ export interface Census {
    */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
+  /** Those of the timelines in `undecidedCount` that have two committed histories. */
+  readonly conflictCount: number;
   /**
    * Whether the command `rescue` could start the rescue of at least one timeline now. That command sees only timelines that have a
    * SafekeeperTimeline object.
@@ -72,13 +74,14 @@ export function takeCensus(
   const holding: TimelineRecord[] = [];
   const missing: string[] = [];
   let aheadOfClock: string | undefined;
-  let [leftoverCount, retiredCount, backlogCount] = [0, 0, 0];
+  let [leftoverCount, retiredCount, backlogCount, conflictCount] = [0, 0, 0, 0];
   for (const record of table.values()) {
     const assessment = assess(record);
     if (record.verdict?.isLeftover === true) leftoverCount++;
     if (assessment.ready === 'Retired') retiredCount++;
     if (assessment.state === 'Uncounted') continue;
     if (assessment.reconciling === 'GracePeriod' && backlog?.isDue(record.name.key) === true) backlogCount++;
+    if (isUndecided(assessment) && record.positions.baseline?.conflict !== undefined) conflictCount++;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
     const isMoved = record.memberFacts.replaced.length > 0 && isMigrating(record);
@@ -116,7 +119,8 @@ export function takeCensus(
     },
     troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
     quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
-    undecidedCount: count(({ stalled }) => stalled === 'QuorumLost' || stalled === 'AllReplicasLost'),
+    undecidedCount: count(isUndecided),
+    conflictCount,
     rescuingCount: count(({ reconciling, stalled }) => (reconciling ?? stalled) === 'Rescuing'),
     commitsWaitingCount: count(({ commitsWait }) => commitsWait),
     isAnyRescuable,
@@ -142,6 +146,10 @@ export function takeCensus(
       holding.flatMap(({ verdict, memberFacts }) => (memberFacts.replaced.length > 0 ? [] : (verdict?.detached ?? []))),
     ),
   };
+}
+
+function isUndecided({ stalled }: Assessment): boolean {
+  return stalled === 'QuorumLost' || stalled === 'AllReplicasLost';
 }
 
 export function isUpIn({ views }: Inventory): (id: SafekeeperId) => boolean {

@@ -39,7 +39,8 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
   if (undecidedCount > 0) {
     const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum.`;
-    const causes: Cause[] = [{ kind: 'DisksLost', isRescuable: census.isAnyRescuable }];
+    const kind = census.conflictCount === undecidedCount ? 'TwoHistories' : 'DisksLost';
+    const causes: Cause[] = [{ kind, isRescuable: census.isAnyRescuable }];
     if (cluster.spec.inventory.timelines === 'None') causes.push({ kind: 'NoObjects' });
     return { ...verdict, message, causes };
   }

@@ -1,7 +1,7 @@
 import { countOf, nameAll } from '../../base/text.ts';
 import { type Advice, MAKE_OBJECTS } from '../advice.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
-import { BRING_DISK_BACK, KEEP_COPIES, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
+import { BRING_DISK_BACK, KEEP_COPIES, offerRescue, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
 import { NOTICE_STEPS } from './notice-steps.ts';
 import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
@@ -42,6 +42,8 @@ interface Causes {
   PodsStart: object;
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
+  /** Every timeline without a quorum has two committed histories. No disk is missing then, so bringing one back would not help. */
+  TwoHistories: { readonly isRescuable: boolean };
   /** The obstacle to a rescue that has not begun. */
   RescueRefused: Quote;
   /**
@@ -174,6 +176,14 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       ...(isExplained && !isRescuable ? [] : [rescueInstead(isRescuable)]),
     ];
   },
+  TwoHistories: ({ isRescuable }) => {
+    const look: Advice = {
+      text: 'Two different histories of WAL were committed, and only one can go on. See which commits a rescue would keep',
+      action: { kind: 'ShowRescue' },
+    };
+    const terms = { onlyIf: 'you agree with that plan', price: 'the commits of the other history are lost' };
+    return isRescuable ? [look, { ...terms, ...offerRescue(true) }] : [look];
+  },
   RescueRefused: ({ text, command }) => [{ ...RESCUE_TERMS, text, command }],
   RescueNeedsConsent: ({ text, gone, deletesOutdated, isDiskExpected }) =>
     isDiskExpected
@@ -275,7 +285,7 @@ export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<Abo
   const alternatives = ways.filter((way): way is typeof way & Alternative => isAlternative(way));
   const [first, ...later] = ways.filter((way) => !isAlternative(way));
   return {
-    caution: has(causes, 'DisksLost', 'RescueUnderWay') ? KEEP_COPIES : undefined,
+    caution: has(causes, 'DisksLost', 'TwoHistories', 'RescueUnderWay') ? KEEP_COPIES : undefined,
     // An alternative is never shown alone. If there are only alternatives, recommend bringing the disk back.
     recommended: first ?? (alternatives.length === 0 ? undefined : BRING_DISK_BACK),
     alternatives,

@@ -23,7 +23,7 @@ import {
 import { type ClusterFacts, waitingIds } from './answer.ts';
 import { readFix } from './commands.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
-import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
+import { hasTwoHistories, nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { absentIds, lateRestoreIds, startingIds } from './new-pods.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';
@@ -66,8 +66,9 @@ function lostQuorums({ groups }: ClusterFacts, context: ViewContext): Found[] {
   const lost = groups.filter(needsRescue);
   const undecided = lost.filter((group) => !isBeingRescued(group));
   const isAnyRescuable = undecided.some(({ example }) => isRescuable(example));
+  const kind = undecided.every(({ example }) => hasTwoHistories(example)) ? 'TwoHistories' : 'DisksLost';
   return [
-    ...when(undecided.length > 0, { kind: 'DisksLost', isRescuable: isAnyRescuable, about: undecided[0] }),
+    ...when(undecided.length > 0, { kind, isRescuable: isAnyRescuable, about: undecided[0] }),
     ...when(undecided.length < lost.length, { kind: 'RescueUnderWay' }),
     ...distinct(lost.flatMap((group) => obstaclesOf(group, context))),
   ];

@@ -41,12 +41,17 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
     describeFaults(timeline),
     spec.recovery?.gracePeriod,
     obstacle,
+    hasTwoHistories(timeline) ? 'TwoHistories' : undefined,
     status?.alternative === undefined ? undefined : 'Alternative',
     // Of repairs that wait for each other only some have a way out.
     reasonOf(timeline) === 'ReplicaHollow' ? status?.advice?.text : undefined,
   ]
     .join(' ')
     .trimEnd();
+}
+
+export function hasTwoHistories({ status }: SafekeeperTimeline): boolean {
+  return status?.baseline?.conflict !== undefined;
 }
 
 /** `safekeeper 2 Lost, safekeeper 3 Unreachable` */

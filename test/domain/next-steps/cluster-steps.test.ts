@@ -38,6 +38,8 @@ const CAUSES: Cause[] = [
   { kind: 'NoAccess', problem: { kind: 'ControllerRefuses' } },
   { kind: 'DisksLost', isRescuable: true },
   { kind: 'DisksLost', isRescuable: false },
+  { kind: 'TwoHistories', isRescuable: true },
+  { kind: 'TwoHistories', isRescuable: false },
   consent(true),
   consent(false),
   { kind: 'RestoreWaits', ids: [3], pod: 'sk-3' },
