@@ -94,6 +94,14 @@ test('the moment of its election does not prove that a compute has made up for a
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });
 
+test('an old disk that has taken the place of a seed is seeded again, and keeps its term history', () => {
+  const seed = written(1_000, [3, 1_000]);
+  const step = (second: Answer) =>
+    stepAt({ 1: seed, 2: second, 3: seed }, { phase: 'Resuming', term: 3n, compute: 'Found' });
+  expect(step(seed)).toMatchObject({ rescue: { phase: 'Resuming', compute: 'Fenced' } });
+  expect(step(written(800, [2, 100]))).toMatchObject({ rescue: { phase: 'Seeding' } });
+});
+
 test('a new compute in the middle of its election is not taken for the old one', () => {
   const voted = changed(written(1_000, [3, 1_000]), { term: 4n, hasMetCompute: true });
   const answers = { 1: voted, 2: voted, 3: voted };
