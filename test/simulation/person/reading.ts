@@ -13,6 +13,8 @@ export interface Piece extends Subject {
 
 /** In backticks or quotes, or on a line of its own. */
 const COMMAND = /`(kubectl [^`]+)`|"(kubectl [^"]+)"|^ *(?:->|\$) (kubectl .+)/g;
+/** A stray annotation may name another timeline than the one whose message quotes it. */
+const QUOTED_ANNOTATION = /The annotation \S+ "[^"]*"/g;
 const MARKS = /(Recommended|Alternative|Afterwards)(?::|, only if)/g;
 const SAFEKEEPERS = /[Ss]afekeepers? (\d+(?:(?:, | and )\d+)*)/g;
 
@@ -21,7 +23,8 @@ export function piecesIn(world: World, text: string): Piece[] {
   const lines = text.split('\n');
   let timeline: Timeline | undefined;
   return lines.flatMap((line, at) => {
-    timeline = world.neon.timelines.find(({ id }) => line.includes(id.slice(0, 8))) ?? timeline;
+    const unquoted = line.replaceAll(QUOTED_ANNOTATION, '');
+    timeline = world.neon.timelines.find(({ id }) => unquoted.includes(id.slice(0, 8))) ?? timeline;
     const above = /^ *(->|\$) /.test(line) ? lines.slice(Math.max(0, at - 2), at).join(' ') : '';
     const contextOf = (match: RegExpExecArray) => {
       const lead = above + line.slice(0, match.index + match[0].length);
