@@ -1,6 +1,6 @@
 import { annotations } from '../../../src/api/names.ts';
 import { hasEnoughWitnesses, isAbsent, witnessesOf } from '../checks/truth.ts';
-import { compareLogs, prefixOf } from '../neon/log.ts';
+import { compareLogs, EMPTY_LOG, prefixOf } from '../neon/log.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Actions } from './action.ts';
@@ -41,7 +41,7 @@ export function withLostQuorum(world: World): Timeline[] {
   );
 }
 
-/** Step 5 of docs/runbooks/lost-timelines.md. From then on, only what the best witness has counts as acknowledged. */
+/** Step 5 of docs/runbooks/lost-timelines.md. From then on, only what the donor or the best witness has counts as acknowledged. */
 async function acceptLoss(world: World, timeline: Timeline): Promise<string> {
   const { neon } = world;
   const proposal = await proposalFor(world, timeline, true);
@@ -50,7 +50,9 @@ async function acceptLoss(world: World, timeline: Timeline): Promise<string> {
   for (const id of timeline.members) if (!neon.isReachable(id)) neon.safekeeper(id).stop();
   timeline.compute = undefined;
   const logs = witnessesOf(world, timeline).map((id) => neon.safekeeper(id).replica(timeline)!.log);
-  const kept = timeline.heldIn(logs.sort(compareLogs).at(-1)!);
+  // The donor may have gone back unseen, and still have more than every witness.
+  const donated = neon.safekeeper(proposal.donor).replica(timeline)?.log ?? EMPTY_LOG;
+  const kept = Math.max(timeline.heldIn(logs.sort(compareLogs).at(-1)!), timeline.heldIn(donated));
   neon.acceptLoss(timeline, prefixOf(timeline.acknowledged, kept));
   agree(world, timeline, annotations.forceDonor, proposal);
   return `a person accepts the loss of ${timeline.name}: from ${proposal.donor} to ${proposal.recipient}`;
