@@ -27,9 +27,9 @@ function baselineOfSurvivor(
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
   // The survivor's own commit position may be too low after a restart, so also use the baseline's end and the rescue's `committedLsn`.
-  // Ignore `committedLsn` if a compute has replaced known WAL, because that LSN may then belong to another history than the survivor's.
-  const plannedLsn = rescue.replacedBytes === 0n ? rescue.committedLsn : INVALID_LSN;
-  const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, plannedLsn);
+  // If a compute has replaced known WAL, `committedLsn` may belong to the replaced history. Use it all the same: a replica that merely lags
+  // may then be copied again needlessly, but otherwise the survivor could stay the only replica with the last commits.
+  const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
   const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
