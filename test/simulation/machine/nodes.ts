@@ -334,7 +334,8 @@ export class Nodes {
   private createPod(safekeeper: Safekeeper): void {
     const { kubernetes, protection } = this.world;
     if (this.claimOf(safekeeper) === undefined && this.createsClaims) this.createClaim(safekeeper);
-    if (this.podOf(safekeeper) !== undefined || this.waitsForEarlierPod(safekeeper)) return;
+    if (this.podOf(safekeeper) !== undefined) return;
+    if (this.waitsForEarlierPod(safekeeper)) return protection!.controller.skip(safekeeper);
     if (!protection!.createsPod(safekeeper)) return;
     if (protection!.obstacles.exceedsQuota) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;

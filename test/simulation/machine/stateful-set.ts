@@ -41,6 +41,11 @@ export class StatefulSetController {
     return isCreated;
   }
 
+  /** The pod is not tried, because an earlier one is not ready. So it no longer waits for the webhook. */
+  skip(safekeeper: Safekeeper): void {
+    this.refused.delete(safekeeper);
+  }
+
   report(): void {
     const { spec, status } = this.kubernetes.get('statefulsets', this.name) as Record<string, { replicas?: number }>;
     const replicas = spec!.replicas! - this.refused.size;
