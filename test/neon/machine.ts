@@ -83,6 +83,15 @@ export async function kill(child: ChildProcess | undefined): Promise<void> {
   await once(child, 'exit');
 }
 
+/** A child may end at any moment, such as when its parent has just been killed. */
+function killIfAlive(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
 /** Kills a daemon and its children. */
 export async function killDaemon(pidFile: string): Promise<void> {
   const read = (path: string) =>
@@ -92,7 +101,7 @@ export async function killDaemon(pidFile: string): Promise<void> {
   const pid = Number.parseInt(await read(pidFile), 10);
   if (!(pid > 0)) return;
   const children = (await read(`/proc/${pid}/task/${pid}/children`)).split(' ').filter(Boolean).map(Number);
-  for (const each of [pid, ...children]) if (await read(`/proc/${each}/stat`)) process.kill(each, 'SIGKILL');
+  for (const each of [pid, ...children]) killIfAlive(each);
   await until(`the end of ${pidFile}`, async () => (await read(`/proc/${pid}/stat`)) === '');
 }
 
