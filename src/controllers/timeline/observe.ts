@@ -115,7 +115,11 @@ async function withSurvivorLast(
   const isOvertaken = answers.some(
     ({ status }) => status.term === own.status.term && status.commitLsn > own.status.flushLsn,
   );
-  return isOvertaken ? new Map([...reads, ...(await readAll(context, [own.id], signal))]) : reads;
+  if (!isOvertaken) return reads;
+  // Keep the first status, or the other replicas would seem to lack the WAL that the survivor has got meanwhile.
+  const firstStatus = reads.get(own.id)?.firstStatus ?? own.status;
+  const again = await readAll(context, [own.id], signal);
+  return new Map([...reads, ...[...again].map(([id, reading]) => [id, { ...reading, firstStatus }] as const)]);
 }
 
 /**
