@@ -1,10 +1,13 @@
 import { continuityOf, lastUpTo } from '../fingerprint.ts';
+import { compareLogEnds } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
 import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import {
+  beginsEarlier,
+  beginsLater,
   type Fork,
   forkBetween,
   forkFrom,
@@ -166,11 +169,18 @@ function cutBack(
   };
 }
 
-/** Whether the log has commits that a later term has overwritten in the baseline's history, and that no person has given up yet. */
+/**
+ * Whether the log has commits that the baseline's history has overruled, and that no person has given up yet. The baseline's history has
+ * overruled them if it has a later term where the two diverge, or if its end would win an election against the log's end.
+ */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
+  if (beginsLater(log, known) || beginsEarlier(log, known)) return false;
+  const { kind, sharedLsn } = relate(known, log);
+  const isOpen = known.commitLsn <= sharedLsn && (known.decidedLsn === undefined || known.decidedLsn < sharedLsn);
+  if (kind !== 'Other' || minLsn(log.commitLsn, log.flushLsn) <= sharedLsn || !isOpen) return false;
   const fork = forkFrom(known, log);
-  if (fork === undefined || isDecided(known, fork, true)) return false;
-  return fork.other.term < fork.own.term && known.commitLsn <= fork.lsn;
+  const end = { lastLogTerm: known.terms.at(-1)?.term ?? INITIAL_TERM, flushLsn: known.endLsn };
+  return (fork !== undefined && fork.other.term < fork.own.term) || compareLogEnds(log, end) < 0;
 }
 
 /**

@@ -24,6 +24,18 @@ test.each([
 });
 
 test.each([
+  ['its term is the older one where they diverge', written(900, [3, 100]), {}, false],
+  ['its term began twice', written(800, [3, 100], [5, 650]), {}, false],
+  ['its term is later, but not the last', written(5_000, [3, 100], [4, 650]), {}, false],
+  ['it would win an election', written(800, [3, 100], [6, 650]), {}, true],
+  ['it has committed nothing after the fork', changed(written(800, [3, 100], [5, 650]), { commitLsn: 650n }), {}, true],
+  ['a person has given it up', written(800, [3, 100], [5, 650]), { decidedLsn: 650n }, true],
+])('a replica with other commits stays for the operator to see, or is outdated: %s', (_name, own, more, isOutdated) => {
+  const known = baselineOf(written(1_000, [3, 100], [5, 700]), { commitLsn: 600n, ...more });
+  expect(whyOutdated(own.status, id(2), { baseline: known, replicas: new Map() }) !== undefined).toBe(isOutdated);
+});
+
+test.each([
   ['more than the seed', upTo(550), { lsn: 520n }, LOST, true],
   ['no more than the seed', upTo(550), { lsn: 550n }, LOST, false],
   ['no more than the relay', upTo(550), { lsn: 520n, relayUntilLsn: 800n }, LOST, false],
