@@ -72,12 +72,10 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   }
 
   if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
-  const doubtfulCount = neon.liveTimelines.filter(
-    (each) => hasDiskFromBeforeSeeds(world, each) || isStillHollow(knowledge, each),
-  ).length;
+  const mixedCount = neon.liveTimelines.filter((each) => hasDiskFromBeforeSeeds(world, each)).length;
   const { degraded = 0 } = resources.status.timelines ?? {};
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
-  if (asksAboutBranch(world) || (degraded > 0 && degraded <= doubtfulCount)) return;
+  if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
   if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
