@@ -24,9 +24,10 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // If fewer than three safekeepers are known to have had timelines, the timelines may have members that the operator has never seen. That
-  // can happen if the operator was installed after a safekeeper was lost.
-  const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
+  // The timelines may have members that the operator has never seen, if it was installed after a safekeeper was lost. There are two signs
+  // of that: a timeline names such a member, or fewer than three safekeepers are known to have had timelines.
+  const hasSeenMembers = !namesUnseenMember(view);
+  const hasAllHolders = hasSeenMembers && holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
@@ -57,7 +58,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     replaced: [...spec.replace.keys()].map(Number),
     memberSets: memberSetsOf(view),
     isNew: isNewCluster(view),
-    isComplete: hasAllHolders || status.protection?.observedEmpty === true,
+    isComplete: hasAllHolders || (hasSeenMembers && status.protection?.observedEmpty === true),
     isUnmanaged: spec.protection?.injectRestore !== true || whyNotRestartable(view, pod) !== undefined || undefined,
     repair:
       repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
@@ -72,6 +73,15 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     serverName: spec.tls?.serverName,
   };
   return fitInto(pod, roster);
+}
+
+/**
+ * Whether a timeline has a member that is not among the known safekeepers. The ids in `spec.replace` do not count: a replaced safekeeper
+ * never runs again, and its successor is meant to start empty.
+ */
+function namesUnseenMember({ identities, spec, status }: ClusterView): boolean {
+  const known = new Set([...identities.map(({ id }) => id), ...[...spec.replace].flat().map(Number)]);
+  return status.records?.groups?.some(({ members = [] }) => members.some((id) => !known.has(id))) === true;
 }
 
 /**
