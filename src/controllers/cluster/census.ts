@@ -36,6 +36,8 @@ export interface Census {
   readonly commitsWaitingCount: number;
   /** Deleted timelines of which a safekeeper still has a replica. */
   readonly leftoverCount: number;
+  /** Whether the cluster has safekeepers, and all of them respond. */
+  readonly areAllUp: boolean;
   readonly lostOn: ReadonlyMap<SafekeeperId, number>;
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
@@ -126,6 +128,7 @@ export function takeCensus(
     isAnyRescuable,
     leftoverCount,
     retiredCount,
+    areAllUp: ids.length > 0 && ids.every(isUp),
     lostOn,
     maintenance: {
       allowed,

@@ -249,8 +249,9 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // A count of zero timelines proves nothing if no safekeeper could be read. There may be timelines that the operator has not seen.
-  const isUnread = census.counts.total === 0 && !census.maintenance.allowed;
+  // A count of zero timelines proves nothing while a safekeeper cannot be read. It may have the last replicas of timelines that the
+  // operator has never seen.
+  const isUnread = census.counts.total === 0 && !census.areAllUp;
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];
   const waiting = {

@@ -50,3 +50,16 @@ test('a pod that has not reported its id may have replicas of all timelines', as
   const { status } = await world.untilCluster('seen', (skc) => skc.status?.maintenance !== undefined);
   expect(status?.maintenance).toMatchObject({ allowed: false, holding: 2 });
 });
+
+test('empty safekeepers do not prove that a cluster has no timeline while another one is away', async () => {
+  const world = new Stage({ timelines: 0 });
+  world.stop(3);
+  world.createCluster();
+  world.startOperator();
+  const answersOf = ({ status }: SafekeeperCluster) =>
+    ['Available', 'QuorumIntact'].map((type) => status?.conditions?.find((each) => each.type === type)?.status);
+  const isRead = ({ status }: SafekeeperCluster) => status?.safekeepers?.[0]?.timelines === 0;
+  expect(answersOf(await world.untilCluster('two are read', isRead))).toEqual(['Unknown', 'Unknown']);
+  world.start(3);
+  expect(answersOf(await world.untilCluster('all are read', isReady))).toEqual(['True', 'True']);
+});
