@@ -239,6 +239,7 @@ const NEED_MAJORITY: ReadonlySet<Reason> = new Set([
   'ReplicaCorrupt',
   'ReplicaSealed',
   'QuorumLost',
+  'SafekeeperNotFound',
 ] as const);
 
 function waitsForReplaced({ reason, stalled, replacedMajority = [], unheard = [] }: TimelineTrouble): boolean {
