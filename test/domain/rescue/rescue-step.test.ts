@@ -156,6 +156,18 @@ test('a rescue is abandoned if the pageserver takes the WAL of a compute that it
   expect(step(2_000n)).toMatchObject({ rescue: { phase: 'Abandoned' } });
 });
 
+test('WAL that the pageserver has read from the source is no sign that a foreign compute is sound', () => {
+  const [source, foreign] = [written(2_000, [1, 100]), written(3_000, [1, 100], [3, 2_000])];
+  const step = (lsn: bigint) =>
+    stepAt(
+      { 1: source, 2: foreign, 3: foreign },
+      { foreignTerm: 3n, term: 1n, source: 1n, keepLsn: 2_000n },
+      { pageserver: position(lsn, { isUploaded: false, shortfall: { lsn: 1_000n, absent: [] } }) },
+    );
+  expect(step(2_000n)).toEqual({ kind: 'ForceUpload' });
+  expect(step(3_000n)).toMatchObject({ rescue: { phase: 'Abandoned' } });
+});
+
 test('where Postgres cannot start, the rescue is elected and writes one record, and never over other WAL', () => {
   const pageserver = position(1_000n, { isStartable: false });
   const seed = (term = 3n) => changed(written(1_000, [3, 1_000]), { term });
