@@ -116,6 +116,11 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         '`restore` [seals](../guides/restore.md#seals) the timeline',
       ],
       [
+        'Further time that it waits on an empty disk, if it finds its peers [by DNS](../guides/protection.md#while-no-operator-runs)',
+        time(constant('DNS_CACHE_MS')),
+        '`restore` seals the timeline',
+      ],
+      [
         "Time that `restore` waits for a timeline's other members, on a disk that has timelines",
         time(constant('USED_DISK_WITNESS_TIMEOUT_MS')),
         '`restore` seals the timeline',

@@ -11,7 +11,15 @@ export interface Placement {
   readonly options: Partial<
     Pick<
       RestoreOptions,
-      'safekeeperId' | 'peerUrls' | 'hasDisk' | 'memberSets' | 'repair' | 'isManaged' | 'holdsUpPeers' | 'readTold'
+      | 'safekeeperId'
+      | 'peerUrls'
+      | 'hasDisk'
+      | 'memberSets'
+      | 'repair'
+      | 'isManaged'
+      | 'holdsUpPeers'
+      | 'findsPeersByDns'
+      | 'readTold'
     >
   >;
   /** Undefined when no peer is asked, so that no credentials are needed. */
@@ -35,6 +43,7 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
       ...(repair.length > 0 && id === roster.id ? { repair } : {}),
       isManaged: roster.isUnmanaged !== true,
       holdsUpPeers: peers.some(({ isSpare, startsLater }) => isSpare !== true && startsLater === true),
+      findsPeersByDns: roster.peers.some(hasOnlyName),
       memberSets: roster.memberSets.map((members) => members.map(toSafekeeperId)),
     },
     connection: { lookup: lookupIn(roster), ...(serverName === undefined ? {} : { serverName }) },
@@ -50,12 +59,15 @@ export function isAwaited(roster: Roster, { isSpare, startsLater }: RosterPeer):
   return isSpare !== true && !(startsLater === true && namesAll);
 }
 
+function hasOnlyName({ url, ip, stableUrl }: RosterPeer): boolean {
+  return url !== undefined && url === stableUrl && ip === undefined;
+}
+
 function lookupIn({ peers }: Roster): LookupFunction {
   return (hostname, options, callback) => {
     const peer = peers.find(({ url }) => url !== undefined && new URL(url).hostname === hostname);
     const address = peer?.ip;
-    if (peer !== undefined && address === undefined && peer.url === peer.stableUrl)
-      return lookup(hostname, options, callback);
+    if (peer !== undefined && hasOnlyName(peer)) return lookup(hostname, options, callback);
     process.nextTick(() => {
       if (address === undefined) callback(new Error('it has no running pod'), '');
       else if (options.all === true) callback(null, [{ address, family: isIP(address) }]);

@@ -67,6 +67,8 @@ export interface RestoreOptions {
   readonly isManaged?: boolean;
   /** Whether some peers start only after this safekeeper has started. */
   readonly holdsUpPeers?: boolean;
+  /** Whether the roster has only a DNS name for some peer, instead of the address of the peer's pod. */
+  readonly findsPeersByDns?: boolean;
   /** What an operator knows of the timelines now. */
   readonly readTold?: () => Promise<Told>;
   /** Called with the timelines that are sealed when the safekeeper starts. */

@@ -39,6 +39,8 @@ const USED_DISK_WITNESS_TIMEOUT_MS = 5_000;
 const USED_DISK_ATTEMPTS_MAX = 3;
 /** An empty disk waits at most this long for witnesses, if its safekeeper may start with sealed timelines instead. */
 const MANAGED_WITNESS_TIMEOUT_MS = 15_000;
+/** The DNS server of a typical Kubernetes cluster caches an answer for this long, even the answer that a name does not exist. */
+const DNS_CACHE_MS = 30_000;
 
 /**
  * Prepares the start of a safekeeper that is not running: afterwards each timeline that it should have is complete or sealed, or
@@ -179,10 +181,7 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
   await using answers =
     ownAddress === undefined ? undefined : await own.listen(ownAddress, createListener(disk.map, debts.isSealed));
   await using order = awaitStartOrder(start, signal);
-  const unknownTimeoutMs = Math.min(
-    start.unknownTimeoutMs,
-    prefersSeals(start) ? MANAGED_WITNESS_TIMEOUT_MS : Infinity,
-  );
+  const unknownTimeoutMs = Math.min(start.unknownTimeoutMs, witnessTimeoutMsMax(start));
   const run = { ...start, ...disk, faults, list, isNewId, sinceMs, unknownTimeoutMs, fences: new Map() };
   const summary = await runUntilStart(run, order.signal);
   const seal = async (): Promise<RestoreSummary> => {
@@ -233,6 +232,16 @@ export function mayStart(options: StartRules, summary: RestoreSummary): boolean 
  */
 function prefersSeals({ isManaged, holdsUpPeers }: StartRules): boolean {
   return isManaged === true || holdsUpPeers === true;
+}
+
+/**
+ * The longest time that an empty disk waits for witnesses. A peer that has only a DNS name may run, and still be unknown to DNS, so the
+ * wait is longer then. That would not help if a peer starts only after this safekeeper.
+ */
+function witnessTimeoutMsMax(start: Start): number {
+  if (!prefersSeals(start)) return Infinity;
+  const awaitsDns = start.findsPeersByDns === true && start.holdsUpPeers !== true;
+  return MANAGED_WITNESS_TIMEOUT_MS + (awaitsDns ? DNS_CACHE_MS : 0);
 }
 
 /**

@@ -39,14 +39,20 @@ test('new pods wait for the operator, and follow it within seconds after an hour
     expect(await world.within(120, () => isAllWell(world)), world.resources.describe()).toBe(true);
   }));
 
-test('with the admission policy they start, and refill an empty disk, without an operator', () =>
-  scenario({ ...RECOMMENDED, hasPolicies: true }, async (world) => {
-    const [timeline] = world.neon.timelines;
-    await shutDown(world);
-    startPods(world, 1, 2, 3);
-    expect(await world.within(60, () => areAllUp(world))).toBe(true);
-    expect(world.isIntact(timeline!, 1)).toBe(true);
-  }));
+test.each([0, 30])(
+  'with the admission policy they refill an empty disk without an operator, if DNS lags by %i s',
+  (lagS) =>
+    scenario({ ...RECOMMENDED, hasPolicies: true }, async (world) => {
+      const [timeline] = world.neon.timelines;
+      world.neon.dnsLagS = lagS;
+      await shutDown(world);
+      startPods(world, 2);
+      await world.pass(40);
+      startPods(world, 3, 1);
+      expect(await world.within(60, () => areAllUp(world))).toBe(true);
+      expect(world.isIntact(timeline!, 1)).toBe(true);
+    }),
+);
 
 test('after a power cut an empty disk is refilled by name, though all addresses are new', () =>
   scenario({ ...RECOMMENDED, nodes: 'Parallel' }, async (world) => {

@@ -6,7 +6,7 @@ import { lastTermOf, type Log } from './log.ts';
 import { NO_MEMBERSHIP } from './membership.ts';
 import type { Pageserver } from './pageserver.ts';
 import { Postgres } from './postgres.ts';
-import { type Replica, Safekeeper } from './safekeeper.ts';
+import { type Process, type Replica, Safekeeper } from './safekeeper.ts';
 import { Timeline } from './timeline.ts';
 
 export interface NeonOptions {
@@ -70,6 +70,8 @@ export class Neon extends EventEmitter<Events> {
   readonly timelines: Timeline[] = [];
   /** More addresses of safekeepers, by origin. */
   readonly aliases = new Map<string, Safekeeper>();
+  /** For how long after a safekeeper's start DNS still gives its cached answer that the name does not exist. */
+  dnsLagS = 0;
   pageserver: Pageserver | undefined;
   options: NeonOptions;
   readonly time: Time;
@@ -93,10 +95,12 @@ export class Neon extends EventEmitter<Events> {
 
   safekeeperAt(origin: string): Safekeeper | undefined {
     // DNS knows only pods that are ready.
+    const hasName = ({ startedAtS }: Process) =>
+      this.dnsLagS === 0 || this.time.wallMs / 1_000 >= startedAtS + this.dnsLagS;
     const isAt = ({ id, url, podUrl, process }: Safekeeper) =>
       origin === url ||
       origin === podUrl ||
-      (process !== undefined && origin.startsWith(`http://safekeeper-${id}.safekeeper.`));
+      (process !== undefined && hasName(process) && origin.startsWith(`http://safekeeper-${id}.safekeeper.`));
     return this.safekeepers.find(isAt) ?? this.aliases.get(origin);
   }
 
