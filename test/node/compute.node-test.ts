@@ -48,12 +48,14 @@ test('a drain loses each disk in turn, as fast as the budget allows', async () =
   await compute.expectNoPause('a drain', async () => {
     for (const ordinal of ORDINALS) {
       await kubectl(`delete pvc wal-sk-${ordinal} --wait=false`);
-      await expect.poll(() => evict(ordinal), SLOW).toContain('Success');
-      // Otherwise the rows that are acknowledged now are on one disk.
+      await untilOpen();
+      // Otherwise the rows that are acknowledged after the eviction are on one disk. This is read before the eviction, because the fence
+      // of the refill that follows interrupts the streams.
       for (const other of ORDINALS.filter((each) => each !== ordinal)) {
         const path = `pods/sk-${other}:7676/proxy/v1/tenant/${TENANT}/timeline/${TIMELINE}`;
         expect(await kubectl(`get --raw /api/v1/namespaces/neon/${path}`)).toContain('Streaming');
       }
+      await expect.poll(() => evict(ordinal), SLOW).toContain('Success');
     }
     await expect.poll(() => status('protection.restores[*].pod'), SLOW).toBe('sk-2 sk-1 sk-0');
     await untilOpen();
