@@ -109,13 +109,26 @@ export function followPageserver(
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
-  const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
+  const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
+  const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
   // The new log may end before the baseline even starts. The WAL from the log's end to the baseline's start then counts as replaced too,
   // except for the part that the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
+}
+
+/**
+ * How many bytes of known commits neither side of the baseline's conflict has; `ends` says where the sides end. Such commits were replaced
+ * before the conflict began, and nobody has accepted their loss. A conflict clears `replacedBytes`, so only `replacedSpan` still shows them.
+ */
+export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
+  if (conflict === undefined || replacedSpan === undefined) return 0n;
+  const { fromLsn, untilLsn } = replacedSpan;
+  // If the replaced commits begin where the two sides diverge, one side may consist of those commits.
+  const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
+  return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }
 
 /**

@@ -4,7 +4,7 @@ import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
-import { type Baseline, baselineFrom } from '../history/baseline.ts';
+import { type Baseline, baselineFrom, lostBeforeConflict } from '../history/baseline.ts';
 import {
   beginsEarlier,
   beginsLater,
@@ -229,7 +229,12 @@ export function proposeHistory(
   const lengths = sides.map(({ endLsn }) => endLsn - forkLsn);
   const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
   const unkept = lengths.reduce((sum, length) => sum + length) - (endLsn - forkLsn);
-  const replacedBytes = lengths.reduce((most, length) => (length > most ? length : most), unkept);
+  const replacedBytes =
+    lengths.reduce((most, length) => (length > most ? length : most), unkept) +
+    lostBeforeConflict(
+      known,
+      sides.map((each) => each.endLsn),
+    );
   // Give the new baseline a made-up term in which neither history was written. The replicas of both histories then contradict the baseline,
   // and none of them is trusted.
   const term = termAbove(known.term, 1n);
@@ -268,7 +273,12 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
   });
 }
 
-function keep({ endLsn, readAtMs, generation, rescue }: Baseline, log: Log, sides: readonly Side[]): Baseline {
-  const replacedBytes = sides.reduce((sum, side) => (side.log === log ? sum : sum + side.endLsn - endLsn), 0n);
+function keep(known: Baseline, log: Log, sides: readonly Side[]): Baseline {
+  const { endLsn, readAtMs, generation, rescue } = known;
+  const earlier = lostBeforeConflict(
+    known,
+    sides.map((side) => side.endLsn),
+  );
+  const replacedBytes = sides.reduce((sum, side) => (side.log === log ? sum : sum + side.endLsn - endLsn), earlier);
   return { ...baselineFrom(log, readAtMs), generation, rescue, replacedBytes };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findConflict } from '../../../src/domain/replicas/conflict.ts';
+import { findConflict, proposeHistory } from '../../../src/domain/replicas/conflict.ts';
 import { position, baselineOf, written } from '../../support/domain/rescues.ts';
 
 const logOf = (answer) => answer.status;
@@ -16,4 +16,16 @@ test.each([
     });
   expect(conflictIf(true)).toMatchObject({ endLsn: forkLsn, conflict: [{ lsn: 1_000n }, { term: 3n, lsn: 2_000n }] });
   expect(conflictIf(false)).toBeUndefined();
+});
+
+test.each([
+  ['are one side of the conflict', 500n, 1_000n, 500n],
+  ['reach further than both sides', 500n, 5_000n, 500n + 3_000n],
+  ['began elsewhere', 300n, 400n, 500n + 100n],
+])('a plan counts replaced commits once if they %s', (_name, fromLsn, untilLsn, replacedBytes) => {
+  const [old, next] = [written(1_000, [2, 100]), written(2_000, [2, 100], [3, 500])];
+  const logs = [old, next].map(logOf);
+  const known = { ...baselineOf(next), replacedSpan: { fromLsn, untilLsn, untilMs: 0 } };
+  const conflict = findConflict(known, logs, true, { wallTimeMs: 0 });
+  expect(proposeHistory(conflict, logs, position(2_000n))).toMatchObject({ endLsn: 2_000n, replacedBytes });
 });
