@@ -60,7 +60,9 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  const gone = maintenance.allowed ? [] : goneIds(timelines.values());
+  // A safekeeper that was declared gone may have returned. While it is merely being restarted, no other pod may be stopped.
+  const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
+  const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);
   return {
     safekeepers: [...cluster.presence.views.values()].map(({ id, url, state, lastSeenMs }) => ({

@@ -14,7 +14,7 @@ interface Planned {
 
 /**
  * Tracks the last planned restart of a safekeeper. A restart is planned if the pod was evicted, or was deleted under the operator's lock
- * for stopping pods (the *turn*). This affects only statuses and events, never a decision.
+ * for stopping pods (the *turn*).
  */
 export class PlannedRestarts {
   private last: Planned | undefined;
@@ -22,7 +22,7 @@ export class PlannedRestarts {
    * The pods that the operator or the command `repair` has deleted in order to restart them, whether or not they were ready. An entry stays
    * until its safekeeper has a ready pod again.
    */
-  private readonly orders = new Map<SafekeeperId, { readonly uid: string; readonly atMs: number }>();
+  private readonly orders = new Map<SafekeeperId, Pick<Planned, 'uid' | 'isDue'> & { readonly atMs: number }>();
 
   /** The safekeeper that is being restarted. It stays set while the safekeeper catches up in its new pod. */
   get current(): SafekeeperId | undefined {
@@ -39,8 +39,7 @@ export class PlannedRestarts {
 
   begin(id: SafekeeperId, uid: string, clock: Pick<Clock, 'monotonicMs'>): void {
     if (this.last?.uid === uid) return;
-    const untilMs = clock.monotonicMs() + RESTART_MS;
-    this.last = { id, uid, isDue: () => clock.monotonicMs() >= untilMs, isBack: false };
+    this.last = { id, uid, isDue: deadline(clock), isBack: false };
   }
 
   /** The wall-clock time at which the operator or `repair` deleted the safekeeper's pod. */
@@ -48,12 +47,23 @@ export class PlannedRestarts {
     return this.orders.get(id)?.atMs;
   }
 
-  noteOrder(id: SafekeeperId, uid: string, atMs: number): void {
-    if (this.orders.get(id)?.uid !== uid) this.orders.set(id, { uid, atMs });
+  /** Whether the operator or `repair` has deleted the safekeeper's pod so recently that the restart explains its absence. */
+  isExpectedBack(id: SafekeeperId): boolean {
+    return this.orders.get(id)?.isDue() === false;
+  }
+
+  noteOrder(id: SafekeeperId, uid: string, clock: Pick<Clock, 'monotonicMs' | 'wallTimeMs'>): void {
+    if (this.orders.get(id)?.uid !== uid)
+      this.orders.set(id, { uid, atMs: clock.wallTimeMs(), isDue: deadline(clock) });
   }
 
   noteReady(id: SafekeeperId, uid: string): void {
     if (this.orders.get(id)?.uid !== uid) this.orders.delete(id);
     if (this.last?.id === id && this.last.uid !== uid) this.last.isBack = true;
   }
+}
+
+function deadline(clock: Pick<Clock, 'monotonicMs'>): Planned['isDue'] {
+  const untilMs = clock.monotonicMs() + RESTART_MS;
+  return () => clock.monotonicMs() >= untilMs;
 }

@@ -132,7 +132,7 @@ export class PodWatch {
     );
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
     if (id === undefined) return;
-    if (isOrdered) this.restarts.noteOrder(id, uid, nowMs);
+    if (isOrdered) this.restarts.noteOrder(id, uid, clock);
     // Count the restart as planned only if it stops a single pod that was ready. Any other absence is reported as an incident.
     if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
