@@ -9,7 +9,8 @@ import type { TimelineTable } from './table.ts';
 
 /**
  * The timelines to list in the roster, the pod annotation that instructs `restore`. The ledger has all timelines, so in a large cluster the
- * roster lists only the urgent ones: first those for which a person has accepted a loss, then those that lack a replica, then deleted ones.
+ * roster lists only the urgent ones: first those for which a person has accepted a loss, then those that a restart is to
+ * repair, then others that lack a replica, then deleted ones. The ledger can be a minute older than the roster.
  *
  * `kept` is the previous result. Its WAL positions are reused for up to an hour if the timeline's WAL has only grown since. Otherwise every
  * commit would cause a write to the cluster's status and to all pods.
@@ -23,7 +24,7 @@ export function toldTimelines(
   );
   const seen = [...table.values()].filter(({ wasSeen }) => wasSeen);
   const fitsAll = seen.length <= NAMED_TIMELINES_MAX;
-  const named = fitsAll ? seen : [0, 1, 2].flatMap((rank) => seen.filter((record) => rankOf(record) === rank));
+  const named = fitsAll ? seen : [0, 1, 2, 3].flatMap((rank) => seen.filter((record) => rankOf(record) === rank));
   const groups = new Map<string, TimelineGroup>();
   for (const { memberFacts, name, positions } of named
     .slice(0, NAMED_TIMELINES_MAX)
@@ -64,6 +65,7 @@ function hasOnlyGrownLately(earlier: Baseline, baseline: Baseline): boolean {
 
 function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | undefined {
   if (verdict?.acceptedLoss !== undefined) return 0;
-  if (memberFacts.deletedOn.length > 0) return 2;
-  return losses.size > 0 ? 1 : undefined;
+  if (memberFacts.deletedOn.length > 0) return 3;
+  if (verdict?.repair !== undefined) return 1;
+  return losses.size > 0 ? 2 : undefined;
 }
