@@ -51,7 +51,7 @@ export async function observe(
   const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
   const corrected = () => withTombstones(reads, record.memberFacts, record.positions.baseline);
   await askWhetherDeleted(context, corrected(), signal);
-  const disowned = await findDisowned(context, reads, signal);
+  const ownership = await askAfterRestart(context, reads, signal);
   const hashed = await withFingerprints(context, corrected(), signal);
   const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
   const observation = await followLosses(context, compared, signal);
@@ -60,7 +60,7 @@ export async function observe(
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
   const checked =
     known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
-  return { ...context, observation, readAtMs: startedMs, ingested: checked, disowned };
+  return { ...context, observation, readAtMs: startedMs, ingested: checked, ownership };
 }
 
 async function read(
@@ -240,21 +240,30 @@ async function askWhetherDeleted(
 }
 
 /**
- * The member whose repair has failed because the storage controller reports the timeline as deleted. `restore` asks the controller before
- * each copy, but the operator does so only for lost replicas. Without this question it would restart the pod again and again.
+ * Asks the storage controller about a member that a restart has not repaired. `restore` asks the controller before each copy, and refuses
+ * if the timeline is deleted or has other members. Without the same answer, the operator would restart the pod again and again.
  */
-async function findDisowned(
-  { cluster: { ownership, repairOutlooks }, record, timeline, clock }: ReconcileContext,
+async function askAfterRestart(
+  { cluster, record, timeline, clock }: ReconcileContext,
   reads: Observation,
   signal: AbortSignal,
-): Promise<SafekeeperId | undefined> {
-  if (ownership === undefined || record.verdict?.isRemarkable !== true) return undefined;
+): Promise<Observed['ownership']> {
+  const { ownership, repairOutlooks } = cluster;
+  const isSealed = (id: SafekeeperId) =>
+    reads.get(id)?.answer.kind === 'NotFound' && cluster.sealOf(id, timeline) !== undefined;
   const id = [...reads.keys()].find((each) => {
     const { backoff } = repairOutlooks.of(each);
-    return backoff?.result === 'Failed' && backoff.timelines.includes(record.name.key);
+    return backoff?.timelines.includes(record.name.key) === true && (backoff.result === 'Failed' || isSealed(each));
   });
-  if (id === undefined) return undefined;
-  return (await ownership.of(id, timeline, clock.monotonicMs(), signal, 'Existence')) === 'Deleted' ? id : undefined;
+  if (ownership === undefined || id === undefined) return undefined;
+  const answer = await ownership.of(
+    id,
+    timeline,
+    clock.monotonicMs(),
+    signal,
+    isSealed(id) ? 'Placement' : 'Existence',
+  );
+  return answer === 'Deleted' || (isSealed(id) && typeof answer === 'object') ? new Map([[id, answer]]) : undefined;
 }
 
 /**

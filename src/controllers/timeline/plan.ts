@@ -15,7 +15,7 @@ import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 
 /** The second step of a reconcile: it decides what to do. It sends no request and changes nothing. */
 export function plan(observed: Observed): Decision {
-  const { cluster, record, timeline, tracking, observation, disowned, clock } = observed;
+  const { cluster, record, timeline, tracking, observation, ownership, clock } = observed;
   const input: PlanInput = {
     ...NO_HISTORY,
     ...recall(record.memberFacts, record.positions),
@@ -23,10 +23,7 @@ export function plan(observed: Observed): Decision {
     evidence: {
       ...NO_EVIDENCE,
       disks: tracking.disks.valid(observation),
-      ownership:
-        cluster.ownership === undefined
-          ? 'NotConfigured'
-          : new Map(disowned === undefined ? [] : [[disowned, 'Deleted']]),
+      ownership: cluster.ownership === undefined ? 'NotConfigured' : (ownership ?? new Map()),
     },
     memory: tracking.memory,
     sources: memberSources(observed),

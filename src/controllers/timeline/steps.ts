@@ -8,7 +8,7 @@ import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Migration } from '../../domain/members/migration.ts';
-import type { Observation } from '../../domain/observation.ts';
+import type { Observation, OwnershipEvidence } from '../../domain/observation.ts';
 import type { PlanInput } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Baseline } from '../../domain/history/baseline.ts';
@@ -53,8 +53,8 @@ export interface Observed extends ReconcileContext {
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
-  /** A member whose repair has failed, and for which the storage controller has just reported the timeline as deleted. */
-  readonly disowned?: SafekeeperId | undefined;
+  /** What the storage controller has just said about a member that a restart has not repaired. */
+  readonly ownership?: ReadonlyMap<SafekeeperId, OwnershipEvidence> | undefined;
 }
 
 /** The result of the planning step of a reconcile: the plan's input, the plan, and the actions to carry out. */

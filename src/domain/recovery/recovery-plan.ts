@@ -208,7 +208,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
 function planLost(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan {
   const obstacle =
     waitForWitnesses(input, members, replicas, 'ReplicaLost') ??
-    planRestart(input, lost) ??
+    planRestart(input, members, replicas, lost) ??
     obstacleTo(input, members, replicas, lost);
   if (obstacle !== undefined) return obstacle;
   const intent = makeIntent(input, members, replicas, lost.id, false);
@@ -228,9 +228,16 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
 }
 
 /** The plan for a sealed replica; undefined for any other. A sealed replica does not return by itself, so there is no grace period. */
-function planRestart(input: PlanInput, lost: Replica, acceptedLoss?: string): Plan | undefined {
+function planRestart(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  lost: Replica,
+  acceptedLoss?: string,
+): Plan | undefined {
   const sealed = planSealed(input, lost, acceptedLoss);
-  return sealed === undefined ? undefined : (refusal(input, lost) ?? sealed);
+  if (sealed === undefined) return undefined;
+  return refusal(input, lost) ?? controllerObjection(input, members, replicas, lost) ?? sealed;
 }
 
 /** The plan by which a stopped safekeeper copies its own replica without a fence; undefined if that is not allowed. */
@@ -320,7 +327,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (forced === proposal.id || isRescued(input, replicas)) {
     return (
       stillRunning(input, replicas) ??
-      planRestart(input, lost, forced) ??
+      planRestart(input, members, replicas, lost, forced) ??
       obstacleTo(input, members, replicas, lost) ??
       interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: forced }
     );
