@@ -1,5 +1,4 @@
 import type { Members } from '../members/members.ts';
-import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
@@ -13,8 +12,8 @@ type BadReplica = Extract<HandCause, { kind: 'BadReplica' }>;
 /** The plan for replicas that exist but are unusable, when none is lost. Those that endanger commits come first. */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
-  const areObvious = members.membership.generation > 0 || input.sources.cluster?.length === USUAL_MEMBER_COUNT;
-  const named = areObvious ? undefined : members.all;
+  // Without a membership configuration, `restore` knows only the members that its flags name, and those flags may be out of date.
+  const named = members.membership.generation > 0 ? undefined : members.all;
   const hollow = first('Hollow');
   if (hollow !== undefined) {
     const refill = planRefill(input, members, replicas, hollow);
