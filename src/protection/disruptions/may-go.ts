@@ -66,9 +66,11 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
  * Whether this safekeeper's disk may hold timelines although the operator knows of no timeline in the cluster. If the operator has never
  * been able to read this safekeeper, then finding all other safekeepers empty does not prove that the cluster is empty.
  */
-export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
+export function mayHaveAllTimelines({ status, identities }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;
-  return isUnread && status.timelines?.total === 0 && status.protection?.observedEmpty !== true;
+  const wasEmpty =
+    status.protection?.observedEmpty === true && identities.find((each) => each.id === id)?.hadTimelines === false;
+  return isUnread && status.timelines?.total === 0 && !wasEmpty;
 }
 
 /** The part of `status.maintenance` that depends on the pods. */
