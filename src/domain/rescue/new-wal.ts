@@ -1,12 +1,13 @@
 import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { hasWal, relate, soundEnd } from '../history/history.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
-import { hasReplayed, mayHaveSeeds } from './rescue.ts';
+import { hasReplayed, mayCancel, mayHaveSeeds } from './rescue.ts';
 import { hasGoneOn, isBeyond } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter } from './transitions.ts';
@@ -29,6 +30,18 @@ export function followCompute(scene: Scene): RescueStep | undefined {
     return undefined;
   const excluded = present.find(({ isExcluded }) => isExcluded);
   return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
+}
+
+/**
+ * Abandons the rescue if enough disks have returned intact, because an ordinary recovery then replaces no replica and loses nothing. A
+ * rescue goes on if it can no longer be cancelled, or if it has excluded a member, where only a seed can be created.
+ */
+export function yieldToQuorum({ input, rescue, present }: Scene): RescueStep | undefined {
+  if (!mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return undefined;
+  const returned = witnessesOf(input.replicas).filter(
+    ({ status }) => hasWal(status) && status.lastLogTerm !== rescue.foreignTerm,
+  );
+  return hasWitnessBound(input.members, returned) ? abandon(input, rescue) : undefined;
 }
 
 /**

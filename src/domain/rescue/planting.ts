@@ -1,6 +1,7 @@
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, maxLsn } from '../lsn.ts';
-import { hasWal } from '../history/history.ts';
+import { areMajority } from '../membership.ts';
+import { hasWal, soundEnd } from '../history/history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { type Present, presentOf } from './present.ts';
 import { isBeyond, isSeed } from './seed.ts';
@@ -25,6 +26,25 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
   return presentOf(input, rescue).sort(
     (a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)) || mayHide(b) - mayHide(a),
   );
+}
+
+/**
+ * The next step that gives the members their seeds in the given order; undefined once all have one.
+ *
+ * There is one exception to the order. Say that a majority has replicas already, and the next pod to restart has all WAL up to the seeds'
+ * position. Then members with neither a replica nor a seal go first. Otherwise the timeline would lose its majority during the restart,
+ * and a compute could create an empty replica on such a member, and be elected without that WAL.
+ */
+export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
+  const { input, replicas, seed } = scene;
+  const steps = order.flatMap((member) => plant(scene, member) ?? []);
+  const [next] = steps;
+  const stopsBest =
+    next?.kind === 'Restart' &&
+    replicas.some(({ id, status }) => id === next.id && hasWal(status) && soundEnd(input.baseline, status) >= seed.lsn);
+  const voters = replicas.map(({ id }) => id);
+  if (!stopsBest || !areMajority(voters, input.members.sets)) return next;
+  return steps.find(({ kind }) => kind === 'Create') ?? next;
 }
 
 /**

@@ -12,8 +12,8 @@ import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
 import type { Reseeding, Scene } from './scene.ts';
 import type { Holder } from '../history/windows.ts';
-import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, plant } from './planting.ts';
-import { followCompute, followNewWal, awaitRefill } from './new-wal.ts';
+import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, nextPlanting, plant } from './planting.ts';
+import { followCompute, followNewWal, awaitRefill, yieldToQuorum } from './new-wal.ts';
 
 // The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
 // seeds.
@@ -131,14 +131,14 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
       plant(scene, first) ?? (hasNone ? { kind: 'Refuse', refusal: 'ShardsDiffer' } : { kind: 'Wait', on: 'Compute' })
     );
   }
-  const [planting] = [first, ...present].flatMap((member) => plant(scene, member) ?? []);
+  const planting = nextPlanting(scene, [first, ...present]);
   if (planting?.kind === 'Restart' && planting.id !== first.id) return { ...planting, ...inAnyOrder(scene) };
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
 
 /**
  * Adds the checks that all phases in this file share to a phase's `step`. The step is taken only if the pageserver and all members have
- * responded, no compute was elected on the seeds, and no replica has more WAL than the plan knew of.
+ * responded, no compute was elected on the seeds, no replica has more WAL than the plan knew of, and the quorum is still lost.
  */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
   return (input: RescueInput, rescue: Current): RescueStep => {
@@ -155,7 +155,7 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
     const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
     const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
     const scene = { input, rescue, position, present, replicas, seed: planted };
-    return followCompute(scene) ?? followNewWal(scene) ?? step(scene);
+    return followCompute(scene) ?? followNewWal(scene) ?? yieldToQuorum(scene) ?? step(scene);
   };
 }
 
