@@ -190,6 +190,12 @@ export const rescueSchema = z
         'The part of walLostBytes that lies before lsn: there, different WAL has replaced the lost WAL. Absent if 0.',
       )
       .optional(),
+    walForeignBytes: count()
+      .describe(
+        'Bytes of WAL that a compute has committed on outdated replicas, as last read before the decision. The rescue ' +
+          'gives up all of them, although walLostBytes may count only a part, or none. Absent if 0.',
+      )
+      .optional(),
     hasCompute: flag().describe(
       'Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.',
     ),

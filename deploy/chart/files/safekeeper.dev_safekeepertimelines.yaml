@@ -1325,6 +1325,13 @@ spec:
                       maxLength: 128
                       pattern: ^[0-9a-f]{32}$
                       type: string
+                    walForeignBytes:
+                      description: Bytes of WAL that a compute has committed on outdated replicas, as last read before the decision. The
+                        rescue gives up all of them, although walLostBytes may count only a part, or none. Absent if 0.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
                     walLostBytes:
                       description: Bytes of committed WAL that are known to be lost, unless a running compute still has them.
                       format: int64

@@ -1,3 +1,4 @@
+import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
@@ -54,6 +55,22 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   // If several computes have started on outdated replicas, return the term of the latest. Only that compute can still be running.
   return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)))
     ?.lastLogTerm;
+}
+
+/**
+ * How many bytes the compute of `foreignTerm` has committed at least. The number grows while that compute
+ * runs, so it is shown in a rescue's plan, but is no part of the plan's id.
+ */
+export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Term | undefined): bigint {
+  const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === foreignTerm);
+  const bytesOf = (log: ReplicaStatus) => {
+    const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
+    const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
+    // A compute gets a new term after each fence, so its WAL may begin before its last term. Only the baseline can show where.
+    const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
+    return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
+  };
+  return logs.map(bytesOf).reduce((most, bytes) => (bytes > most ? bytes : most), 0n);
 }
 
 /**

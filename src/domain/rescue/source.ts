@@ -12,7 +12,7 @@ import { branchesBeyond } from './branches.ts';
 import type { Evidence } from './foreign-compute.ts';
 import type { LastCommit } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
-import { isBeyond, isRelay, isSeed } from './seed.ts';
+import { hasGoneOn, isBeyond, isRelay, isSeed } from './seed.ts';
 
 // Chooses the replica whose WAL a rescue keeps, and whether it is copied (the survivor) or only read by the pageserver
 // (the source).
@@ -42,7 +42,7 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const best = bestReplica(input, intact, foreignTerm);
   const lowestLsn = pageserver.kind === 'Position' ? pageserver.lowestLsn : INVALID_LSN;
   const none = { survivor: undefined, source: undefined, lsn: lowestLsn, tailBytes: 0n };
-  if (best === undefined) return { ...none, ...damagedSource(input, foreignTerm, committedLsn) };
+  if (best === undefined) return { ...none, ...damagedSource(input, foreignTerm) };
   const endLsn = soundEnd(baseline, best);
   const tailBytes = minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, endLsn);
   const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
@@ -59,10 +59,13 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   // Do not prefer seeds if a damaged replica has more WAL than `best`. Seeds would cut off that WAL, so the plan would be refused. The
   // database could then go on only in a new branch at the pageserver's position, and would lose the later commits that `best` has.
-  const maySeed = !input.replicas.some(
+  const cutsOffWal = input.replicas.some(
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
   );
+  // Nor prefer seeds if `best` is the seed of an earlier rescue, and a compute has written its term history there. No further seed is
+  // created beside such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
+  const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const isFed = endLsn < best.flushLsn || (maySeed && (mayRegainBranch || mayHideMore(input, best, committedLsn)));
   return isFed ? fed : copy;
 }
@@ -72,15 +75,17 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
  * marked it as committed. Clients may still have been told of commits there, so no seed may cut it off.
  *
  * A damaged replica is never copied, but the pageserver can read from it safely, because the pageserver checks each record's checksum.
- * Returns undefined if the pageserver has not read all known commits, because the damage may then be what has stopped the pageserver.
+ * Returns undefined if the pageserver has not read all that the replica offers it, which is the WAL up to the replica's commit position.
+ * The damage may then be what has stopped the pageserver.
  */
-function damagedSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
+function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
-  if (pageserver.kind !== 'Position' || pageserver.lowestLsn < committedLsn) return undefined;
+  if (pageserver.kind !== 'Position') return undefined;
   const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
   // Do not choose a replica to which a compute is streaming. The compute will mark the replica's last WAL as committed, so the rescue need
   // not. The compute also keeps adding WAL, so the replica has no fixed end.
   if (best === undefined || best.compute === 'Streaming') return undefined;
+  if (pageserver.lowestLsn < best.commitLsn) return undefined;
   const lsn = soundEnd(baseline, best);
   return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
 }

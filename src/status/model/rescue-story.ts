@@ -63,7 +63,11 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
     entry.unusedRemoteLsn === undefined
       ? ''
       : `; leaves out the remote WAL up to ${entry.unusedRemoteLsn}, which is not proven to continue the pageserver's WAL`;
-  return `at ${lsn}${kept}${lost}${unused}${branches}`;
+  const foreign =
+    entry.walForeignBytes === undefined
+      ? ''
+      : `; gives up all commits of a compute on outdated replicas, at least ${formatBytes(entry.walForeignBytes)}`;
+  return `at ${lsn}${kept}${lost}${foreign}${unused}${branches}`;
 }
 
 /**
@@ -172,11 +176,14 @@ function whatIsUnknown(entry: RescueEntry) {
   ];
 }
 
-function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
+function whatChanges({ restarts = [], deletes, absent, pageserverLsn }: RescueEntry) {
   const pods = restarts.length === 1 ? 'the pod of' : 'the pods of';
   return [
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
+    restarts.length > 0 &&
+      absent.length > 0 &&
+      `during each restart, commits also pause on other timelines that are already without ${nameSafekeepers(absent)}`,
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; a compute that starts on them meanwhile loses its commits`,
     pageserverLsn !== undefined &&

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY } from '../../../src/domain/recovery/recovery-memory.ts';
 import { decisionFor, judgeDecision, parseDecision } from '../../../src/domain/rescue/decision.ts';
+import { foreignBytesOf } from '../../../src/domain/rescue/foreign-compute.ts';
 import { lostBytesOf, needsRescue, planRescue } from '../../../src/domain/rescue/rescue-plan.ts';
 import { CORRUPT, LOST, NOW_MS, SILENT, statusOf } from '../../support/domain/observations.ts';
 import {
@@ -363,7 +364,6 @@ describe('a damaged replica with more WAL than the pageserver', () => {
 
   test.each([
     ['the pageserver has not read its commits', tail({ commitLsn: 1_100 }), {}],
-    ['it has forgotten commits that the pageserver has not read', tail(), { committedLsn: 1_100n }],
     ['a compute streams to it', tail({ compute: 'Streaming' }), {}],
   ])('is neither used nor replaced if %s', (_name, answer, changes) => {
     expect(planOf({ 1: LOST, 2: LOST, 3: answer }, changes)).toMatchObject({
@@ -371,6 +371,15 @@ describe('a damaged replica with more WAL than the pageserver', () => {
       source: undefined,
       refusal: 'WalBehindGap',
     });
+  });
+
+  test.each([
+    ['it has forgotten', 1_100n, 0n],
+    ['only a lost disk had', 1_500n, 300n],
+  ])('is the source although the pageserver lacks commits that %s', (_name, committedLsn, lostBytes) => {
+    const plan = planOf({ 1: LOST, 2: LOST, 3: tail() }, { committedLsn });
+    expect(plan).toMatchObject({ source: 3n, keepLsn: 1_200n, refusal: undefined });
+    expect(lostBytesOf(plan)).toBe(lostBytes);
   });
 
   test('is not preferred to an intact survivor', () => {
@@ -384,4 +393,15 @@ test.each([
 ])('the pageserver reads a source before remote WAL if only %s member is not ahead of it', (_name, third) => {
   const { plan } = situation({ 1: at(1_200), 2: at(1_100), 3: third }, { remoteLsn: 5_000n });
   expect(plan).toMatchObject({ source: 1n, absent: [3n] });
+});
+
+test('the commits of a compute on outdated replicas are counted across its terms, and do not change the id', () => {
+  const baseline = baselineOf(written(1_000, [2, 100]));
+  const [early, late] = [2_000, 3_000].map((end) => {
+    const other = written(end, [2, 100], [3, 500], [4, 1_500]);
+    return situation({ 1: other, 2: other, 3: LOST }, { baseline });
+  });
+  expect([early, late].map(({ input, plan }) => foreignBytesOf(input, plan.foreignTerm))).toEqual([1_500n, 2_500n]);
+  expect(late.plan.id).toBe(early.plan.id);
+  expect(foreignBytesOf(late.input, undefined)).toBe(0n);
 });

@@ -64,3 +64,15 @@ test('a plan that counts on remote WAL says what is lost if that WAL cannot be p
   expect(told({ remoteLsn, committedLsn: '0/2000000' })['Lost']).toContain('the commits from 0/100 to 0/1000000');
   expect(told({ remoteLsn })['Lost']).toMatch(/^no commit/);
 });
+
+test('a plan says how much a compute on outdated replicas loses', () => {
+  expect(describePosition({ ...PLAN, foreignTerm: '3', walForeignBytes: 2_048 }, NOW_MS)).toMatch(
+    /; gives up all commits of a compute on outdated replicas, at least 2.0 KiB$/,
+  );
+});
+
+test('a plan warns that its restarts pause other timelines while a safekeeper is gone', () => {
+  expect(told({ restarts: [2], absent: [1] })['Changes']).toMatch(/commits also pause .* without safekeeper 1/);
+  expect(told({ restarts: [2] })['Changes']).not.toContain('pause');
+  expect(told({ absent: [1] })['Changes']).not.toContain('pause');
+});

@@ -106,9 +106,9 @@ export function inProgress(
   decided = observed.status.rescue,
 ): Acted & { readonly rescuing: Rescuing } {
   const { rescue: before } = observed;
-  const { times, restarts } = decided ?? {};
+  const { times, restarts, walForeignBytes } = decided ?? {};
   const { entry: own, notes } = storeRescue(rescue);
-  const entry = { ...own, times, restarts };
+  const entry = { ...own, times, restarts, walForeignBytes };
   const isSamePhase = before !== undefined && shownPhaseOf(before) === entry.phase;
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;

@@ -1,9 +1,10 @@
 import { annotations } from '../../../api/names.ts';
-import { earlierPlanOf, planEntry, type RescueEntry } from '../../../api/rescue.ts';
+import { earlierPlanOf, planEntry, type RescueEntry, toCount } from '../../../api/rescue.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
 import type { Veto } from '../../../domain/recovery/actions.ts';
 import { decisionFor, judgeDecision, mayObject, needsNobody, parseDecision } from '../../../domain/rescue/decision.ts';
+import { foreignBytesOf } from '../../../domain/rescue/foreign-compute.ts';
 import {
   needsRescue,
   planRescue,
@@ -245,6 +246,7 @@ function entryOf(
     ...planEntry(plan),
     phase: 'Planned',
     times,
+    walForeignBytes: toCount(foreignBytesOf(input, plan.foreignTerm)) || undefined,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),
