@@ -1,3 +1,5 @@
+import type { Repair } from '../../../src/api/protection.ts';
+import type { SafekeeperCluster } from '../../../src/api/resources.ts';
 import { lastTermOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
@@ -34,12 +36,24 @@ export class Reports {
   /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
   private isDataUntouched = true;
   private wasRightlySafe = false;
+  private written: { repair: Repair; atMs: number } | undefined;
   private readonly lately: Lately;
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
     this.knowledge = knowledge;
     this.lately = new Lately(world.time);
+    world.kubernetes.observers.add(({ object }) => {
+      const repair = (object as SafekeeperCluster).status?.protection?.repair;
+      if (repair) this.written = { repair, atMs: world.time.nowMs };
+    });
+  }
+
+  /** The repair in the status. A second operator may overwrite it while the first one's deletion of the pod is on its way. */
+  private get repair(): Repair | undefined {
+    const { world, written } = this;
+    const isOnItsWay = written !== undefined && world.time.nowMs - written.atMs <= 1_000;
+    return world.resources.status.protection?.repair ?? (isOnItsWay ? written.repair : undefined);
   }
 
   *check(): Generator<Finding> {
@@ -100,7 +114,7 @@ export class Reports {
     const { world } = this;
     this.update();
     for (const timeline of world.neon.liveTimelines) {
-      const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
+      const isRepair = this.repair?.safekeeper === id;
       // Two rescues may each need the restart of the other's survivor. Neither timeline has a quorum to lose.
       const isRescued =
         isUnderWay(rescueOf(world, timeline)) &&
@@ -130,7 +144,7 @@ export class Reports {
     const { world, knowledge } = this;
     const rescues = world.neon.liveTimelines.map((each) => rescueOf(world, each)).filter(isUnderWay);
     return (
-      world.resources.status.protection?.repair?.cause === 'Rescuing' &&
+      this.repair?.cause === 'Rescuing' &&
       rescues.some((each) => each!.absent.includes(id)) &&
       knowledge.seconds(`${id} responds`) <= SCAN_S
     );
