@@ -197,6 +197,7 @@ export async function runControllers(
     openHttp,
     random: runtime.random,
     enqueueTimeline: (key, priority) => timelineController.enqueue(key, priority),
+    enqueueScan: (key): void => clusterController.enqueue(key, 'user'),
     podWatch: (key) => ({ client, runtime, onChange: (change) => followPod(key, change) }),
   });
   const followPod = (key: ObjectKey, change: PodChange) => {

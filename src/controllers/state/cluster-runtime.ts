@@ -12,6 +12,7 @@ import { nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
 import { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineRecord } from './record.ts';
+import type { Loss } from './losses.ts';
 import { CheckSchedule, screen } from './schedule.ts';
 import type { Invalidated } from './invalidated.ts';
 import type { TimelineTable } from './table.ts';
@@ -43,6 +44,8 @@ export interface ClusterRuntimeOptions {
   /** Returns a random number, uniform in [0, 1). */
   readonly random: () => number;
   readonly enqueueTimeline: (key: ObjectKey, priority: Priority) => void;
+  /** Requests a scan of the cluster's safekeepers before it is due. */
+  readonly enqueueScan: (key: ObjectKey) => void;
 }
 
 /**
@@ -254,6 +257,16 @@ export class ClusterRuntime {
 
   enqueue({ name }: TimelineRecord, priority: Priority): void {
     this.options.enqueueTimeline(timelineKey(this.key, name.key), priority);
+  }
+
+  /**
+   * Notes that a read has found a replica lost. If its safekeeper has restarted since the last scan, the whole disk is probably empty. A
+   * large cluster is then scanned at once, so that the grace periods of the other timelines begin now too.
+   */
+  noteLoss(id: SafekeeperId, { process }: Loss): void {
+    const scanned = this.inventory.views.get(id)?.process;
+    const hasRestarted = process !== undefined && scanned !== undefined && process !== scanned;
+    if (hasRestarted && this.trackings.mayBecomeMassLoss(this.timelines.size)) this.options.enqueueScan(this.key);
   }
 
   /** Ends all work on the timeline, except a running migration. */

@@ -221,6 +221,11 @@ export class Trackings {
     return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
   }
 
+  /** Whether there is no mass loss yet, but a cluster of this size can have one. */
+  mayBecomeMassLoss(timelineCount: number): boolean {
+    return !this.isMassLoss && timelineCount > ITEMIZED_COUNT_MAX;
+  }
+
   /**
    * Detects from a scan that very many timelines have a problem (a *mass loss*), even before those timelines are read. The mass loss then
    * lasts until no recovery is running or queued.

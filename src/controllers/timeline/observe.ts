@@ -295,6 +295,7 @@ async function followLosses(
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
     const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
+    if (known === undefined) cluster.noteLoss(id, loss);
     const seal = cluster.sealOf(id, timeline) ?? unreportedSeal(cluster, id, loss);
     const unloadableUntilMs = nextPullAtMs(loss, seal !== undefined, clock.monotonicMs());
     const isUnloadable = unloadableUntilMs !== undefined;

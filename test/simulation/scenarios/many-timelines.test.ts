@@ -29,3 +29,13 @@ test('a lost disk of many timelines is one event, and only some of them get an o
     const events = kubernetes.list('events').filter(({ involvedObject }) => involvedObject.name === 'main');
     expect(events.map(({ reason }) => reason)).toEqual(['ReplicaLost']);
   }));
+
+test('the first read that finds a disk empty brings the next scan forward', () =>
+  scenario({ inventory: 'None', timelines: 120 }, async (world) => {
+    const { resources } = world;
+    resources.edit({ inventory: { timelines: 'None', interval: '1m' } });
+    await world.pass(2);
+    world.wipe(world.neon.safekeeper(2));
+    await world.pass(15);
+    expect(resources.status.safekeepers?.map(({ lost }) => lost)).toEqual([0, 120, 0]);
+  }));

@@ -60,6 +60,7 @@ export class ClusterController {
       clock: this.clock,
       log: createLogger('silent'),
       random: () => 0,
+      enqueueScan: () => undefined,
       enqueueTimeline: () => undefined,
     });
   }
