@@ -8,7 +8,7 @@ import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import { hasReplayed, mayCancel, mayHaveSeeds } from './rescue.ts';
-import { hasGoneOn, isBeyond } from './seed.ts';
+import { hasGoneOn, isBeyond, isRelay } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter } from './transitions.ts';
 import type { Scene } from './scene.ts';
@@ -33,15 +33,22 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Abandons the rescue if enough disks have returned intact, because an ordinary recovery then replaces no replica and loses nothing. A
- * rescue goes on if it can no longer be cancelled, or if it has excluded a member, where only a seed can be created.
+ * Abandons the rescue instead of asking a person to move a replica away, if enough disks have returned intact for an ordinary recovery.
+ * Those disks must have all WAL that the rescue would keep, including the WAL that it has found in remote storage. A rescue goes on if it
+ * can no longer be cancelled, or if it has excluded a member, where only a seed can be created.
  */
-export function yieldToQuorum({ input, rescue, present }: Scene): RescueStep | undefined {
-  if (!mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return undefined;
+export function yieldToQuorum({ input, rescue, present, replicas }: Scene, step: RescueStep): RescueStep {
+  if (step.kind !== 'MoveAway' || !mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return step;
   const returned = witnessesOf(input.replicas).filter(
     ({ status }) => hasWal(status) && status.lastLogTerm !== rescue.foreignTerm,
   );
-  return hasWitnessBound(input.members, returned) ? abandon(input, rescue) : undefined;
+  const relayed = replicas.flatMap(({ status }) => (isRelay(status) ? status.flushLsn : []));
+  const keptLsn = [rescue.remoteLsn ?? INVALID_LSN, input.remoteLsn ?? INVALID_LSN, ...relayed].reduce(
+    maxLsn,
+    rescue.keepLsn,
+  );
+  const haveAll = returned.some(({ status }) => status.flushLsn >= keptLsn);
+  return haveAll && hasWitnessBound(input.members, returned) ? abandon(input, rescue) : step;
 }
 
 /**

@@ -138,7 +138,7 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 
 /**
  * Adds the checks that all phases in this file share to a phase's `step`. The step is taken only if the pageserver and all members have
- * responded, no compute was elected on the seeds, no replica has more WAL than the plan knew of, and the quorum is still lost.
+ * responded, no compute was elected on the seeds, and no replica has more WAL than the plan knew of.
  */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
   return (input: RescueInput, rescue: Current): RescueStep => {
@@ -155,7 +155,7 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
     const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
     const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
     const scene = { input, rescue, position, present, replicas, seed: planted };
-    return followCompute(scene) ?? followNewWal(scene) ?? yieldToQuorum(scene) ?? step(scene);
+    return followCompute(scene) ?? followNewWal(scene) ?? yieldToQuorum(scene, step(scene));
   };
 }
 

@@ -359,3 +359,12 @@ describe("a replica that fits the baseline, and is compared with the pageserver'
     expect(['Yes', 'Unknown'].map((each) => situation(compared(each), known).needsNobody)).toEqual([true, false]);
   });
 });
+
+test('disks that return intact end a rescue only if they have all WAL that it would keep', () => {
+  const back = changed(written(1_000, [2, 100]), { compute: 'None', computes: 0 });
+  const step = (stored: object, managed = []) => stepAt({ 1: back, 2: back, 3: LOST }, stored, { managed });
+  expect(step({ phase: 'Probing', term: 2n })).toMatchObject({ rescue: { phase: 'Abandoned' } });
+  expect(step({ phase: 'Probing', term: 2n, remoteLsn: BigInt(SEGMENT) })).toEqual({ kind: 'MoveAway', id: 1n });
+  expect(step({ ...REPLAYING, term: 2n })).toEqual({ kind: 'MoveAway', id: 1n });
+  expect(step({ phase: 'Probing', term: 2n }, [1n, 2n, 3n])).toMatchObject({ kind: 'Restart' });
+});
