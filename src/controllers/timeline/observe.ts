@@ -17,6 +17,7 @@ import { movesOf } from '../state/replacements.ts';
 import { type Loss, nextPullAtMs, withCorrectedDate, reportedLoss } from '../state/losses.ts';
 import type { Check } from '../state/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
+import { askAfterRestart } from './after-restart.ts';
 import { checkDisks } from './disk-checks.ts';
 import { lastReads } from './ended.ts';
 import { withFingerprints } from './fingerprints.ts';
@@ -237,33 +238,6 @@ async function askWhetherDeleted(
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
       : (await ownership.of(holder, timeline, sinceMs, signal, 'Existence')) === 'Deleted';
   if (isDeleted) record.learnDeletion(lacking, 'Controller');
-}
-
-/**
- * Asks the storage controller about a member that a restart has not repaired. `restore` asks the controller before each copy, and refuses
- * if the timeline is deleted or has other members. Without the same answer, the operator would restart the pod again and again.
- */
-async function askAfterRestart(
-  { cluster, record, timeline, clock }: ReconcileContext,
-  reads: Observation,
-  signal: AbortSignal,
-): Promise<Observed['ownership']> {
-  const { ownership, repairOutlooks } = cluster;
-  const isSealed = (id: SafekeeperId) =>
-    reads.get(id)?.answer.kind === 'NotFound' && cluster.sealOf(id, timeline) !== undefined;
-  const id = [...reads.keys()].find((each) => {
-    const { backoff } = repairOutlooks.of(each);
-    return backoff?.timelines.includes(record.name.key) === true && (backoff.result === 'Failed' || isSealed(each));
-  });
-  if (ownership === undefined || id === undefined) return undefined;
-  const answer = await ownership.of(
-    id,
-    timeline,
-    clock.monotonicMs(),
-    signal,
-    isSealed(id) ? 'Placement' : 'Existence',
-  );
-  return answer === 'Deleted' || (isSealed(id) && typeof answer === 'object') ? new Map([[id, answer]]) : undefined;
 }
 
 /**

@@ -53,7 +53,7 @@ export interface Observed extends ReconcileContext {
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
-  /** What the storage controller has just said about a member that a restart has not repaired. */
+  /** The storage controller's answer to whether the timeline belongs on a member. Asked only if a pod's restart has not repaired it. */
   readonly ownership?: ReadonlyMap<SafekeeperId, OwnershipEvidence> | undefined;
 }
 
