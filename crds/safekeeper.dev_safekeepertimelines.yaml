@@ -1326,8 +1326,8 @@ spec:
                       pattern: ^[0-9a-f]{32}$
                       type: string
                     walForeignBytes:
-                      description: Bytes of WAL that a compute has committed on outdated replicas, as last read before the decision. The
-                        rescue gives up all of them, although walLostBytes may count only a part, or none. Absent if 0.
+                      description: A lower bound for the bytes of WAL that a compute has committed on outdated replicas. The rescue gives up
+                        all of them, although walLostBytes may count only a part, or none. Absent if 0.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

@@ -192,7 +192,7 @@ export const rescueSchema = z
       .optional(),
     walForeignBytes: count()
       .describe(
-        'Bytes of WAL that a compute has committed on outdated replicas, as last read before the decision. The rescue ' +
+        'A lower bound for the bytes of WAL that a compute has committed on outdated replicas. The rescue ' +
           'gives up all of them, although walLostBytes may count only a part, or none. Absent if 0.',
       )
       .optional(),

@@ -209,7 +209,9 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),
-    [sorted(status.rescue), sorted(status.internal?.rescue), status.internal?.branches],
+    // A compute on outdated replicas may commit all the time, so write the size of those commits only when it has doubled.
+    sorted({ ...status.rescue, walForeignBytes: Math.floor(Math.log2(status.rescue?.walForeignBytes ?? 1)) }),
+    [sorted(status.internal?.rescue), status.internal?.branches],
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
     [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledRescue, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [
