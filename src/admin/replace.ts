@@ -77,7 +77,7 @@ function refuseUnlessSafe(
     );
   if (isUseless)
     throw refused(
-      `safekeeper ${by} already has these timelines, so it cannot take the place of ${safekeeper}: start a new safekeeper, best with the id ${safekeeper} and an empty disk`,
+      `safekeeper ${by} is already a member of every known timeline of safekeeper ${safekeeper}, and cannot count as two members. Start a new safekeeper instead, preferably with the id ${safekeeper} and an empty disk`,
     );
   if (configured > 0 && spec.storageController === undefined)
     throw refused(

@@ -88,7 +88,7 @@ describe('replace', () => {
     await putCluster();
     for (const name of ['a', 'b']) await putTimeline(name);
     const error: unknown = await run({ by: safekeeperId(2) }).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ message: expect.stringContaining('safekeeper 2 already has these timelines') });
+    expect(error).toMatchObject({ message: expect.stringContaining('safekeeper 2 is already a member') });
     expect(exitCodeOf(error)).toBe(EXIT.refused);
     expect(await entries()).toBeUndefined();
   });

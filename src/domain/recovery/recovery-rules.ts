@@ -97,11 +97,11 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a replica that once went back, and is therefore hollow, counts as a witness again. The usual case is a disk that
- * `restore` has refilled before the operator saw the loss. The result is Infinity unless the replica is as good as a new copy:
+ * Time in ms until a hollow replica, which was once found behind its own stored position, counts as a witness again. The usual case is a
+ * disk that `restore` has refilled before the operator saw the loss. The result is Infinity unless the replica is as good as a new copy:
  * - There are enough other witnesses for a safe copy.
  * - The replica's WAL and term are at least as advanced as those of the witnesses.
- * The replica then counts again once its safekeeper has given the same kind of response for the whole grace period.
+ * In addition, its safekeeper must have reported the replica, with the same membership generation, at every read for a grace period.
  */
 export function probationMs(
   input: PlanInput,

@@ -113,7 +113,7 @@ export function absentIds(view: ClusterView, id: number | undefined): number[] {
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  // Count the safekeeper that the operator is restarting as needed, even if a person has declared it gone.
+  // While the operator restarts a safekeeper, assume that timelines depend on it, even if a person has declared it gone.
   const repair = view.status.protection?.repair;
   const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
   return [...new Set([...neededIds(view), ...restarted])].filter(

@@ -203,7 +203,7 @@ async function requireSendable(
   if (isAgent) return;
   throw new Failure(
     'TooManySegments',
-    `${host} would cut its snapshot short: ${tooLong}: ${walServiceRemedy(host)}. The WAL service has no such limit`,
+    `${host} cannot send the whole timeline over its HTTP API: ${tooLong}. Streaming the WAL has no such limit: ${walServiceRemedy(host)}`,
   );
 }
 
