@@ -12,12 +12,19 @@ export interface Identified {
 
 /** Access to the members of one timeline. */
 export interface ReplicaSource {
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'>;
   /** Reads a replica. Throws only the signal's reason. */
   ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer>;
   /** Undefined when there is no address; `ask` then says why. Throws when there is no response. */
   identify(id: SafekeeperId, signal: AbortSignal): Promise<Identified | undefined>;
 }
+
+/**
+ * The pauses before a replica is read again while its safekeeper responds "creation is in progress". A running compute tries to create a
+ * sealed timeline once a second, and each attempt causes that response for some tens of milliseconds. Without another read, the safekeeper
+ * would count as one that cannot be read, and a rescue's plan would ask a person to give it up.
+ */
+const CREATION_PAUSES_MS = [50, 150, 400];
 
 /** Reads all replicas at once. */
 export async function readReplicas(
@@ -86,7 +93,12 @@ async function readIdentified(
 /** Reads one replica. Throws only the signal's reason; any other problem is a response of the kind `Unknown`. */
 async function readReplica(source: ReplicaSource, id: SafekeeperId, signal: AbortSignal): Promise<Reading> {
   const startedMs = source.clock.monotonicMs();
-  const answer = await source.ask(id, signal);
+  let answer = await source.ask(id, signal);
+  for (const pauseMs of CREATION_PAUSES_MS) {
+    if (answer.kind !== 'Unknown' || answer.isBeingCreated !== true) break;
+    await source.clock.sleep(pauseMs, signal);
+    answer = await source.ask(id, signal);
+  }
   return { id, startedMs, finishedMs: source.clock.monotonicMs(), answer };
 }
 
