@@ -51,7 +51,7 @@ beforeAll(async () => {
     await door[Symbol.asyncDispose]();
     await server[Symbol.asyncDispose]();
   };
-}, 120_000);
+});
 
 /** With a name of the longest kind. */
 async function newNamespace(): Promise<Api> {
@@ -91,7 +91,7 @@ test('the clusters of a namespace share the ledger, also when each would fill it
   const { body } = await api.get('/api/v1/namespaces/{namespace}/configmaps');
   const annotations = (body.items as unknown as KubeObject[]).map(({ metadata }) => metadata.annotations);
   expect(annotations).toEqual(range(SHARD_COUNT + 1).map(() => ({ 'reloader.stakater.com/ignore': 'true' })));
-}, 120_000);
+});
 
 test('the ledger takes timelines with the most members, and with the most lost branches', async () => {
   const [api, table] = [await newNamespace(), newTable()];
@@ -102,24 +102,20 @@ test('the ledger takes timelines with the most members, and with the most lost b
     commitTo(table, n).learn({ branches: { lost, doubted: new Map() } as never });
   }
   await expectLedgerStored(api.namespace, table);
-}, 120_000);
+});
 
 test.each([
   [100_000, 3],
   [80_000, 5],
-])(
-  'a shard of %i timelines fits, with %i members each among the most safekeepers',
-  async (count, memberCount) => {
-    const [api, table] = [await newNamespace(), newTable()];
-    // The fullest of the shards has 3 % more than their average.
-    for (const n of range(Math.ceil((1.03 * count) / SHARD_COUNT)))
-      commitTo(table, n, { members: membersOf(n, memberCount) });
-    const entries = new Map([...table.values()].map((record) => [record.name.key, record]));
-    const page = encodePage({ namespace: api.namespace, shards: [], entries });
-    await configMapPages(client, api.namespace, randomUUID()).write(1, page, never);
-  },
-  60_000,
-);
+])('a shard of %i timelines fits, with %i members each among the most safekeepers', async (count, memberCount) => {
+  const [api, table] = [await newNamespace(), newTable()];
+  // The fullest of the shards has 3 % more than their average.
+  for (const n of range(Math.ceil((1.03 * count) / SHARD_COUNT)))
+    commitTo(table, n, { members: membersOf(n, memberCount) });
+  const entries = new Map([...table.values()].map((record) => [record.name.key, record]));
+  const page = encodePage({ namespace: api.namespace, shards: [], entries });
+  await configMapPages(client, api.namespace, randomUUID()).write(1, page, never);
+});
 
 function membersOf(n: number, count: number): bigint[] {
   const step = 1 + 2 * (Math.floor(n / bounds.safekeeperCountMax) % 64);
@@ -201,7 +197,6 @@ test.each([
     });
     expect(created.status, JSON.stringify(created.body.message)).toBe(201);
   },
-  60_000,
 );
 
 test('the status of a timeline fits, with the most members and lost branches', async () => {
@@ -242,4 +237,4 @@ test('an admission policy of the largest size is stored, and still adds restore'
     return (body as unknown as Partial<Pod>).spec?.initContainers?.[0].image ?? body.message;
   };
   await expect.poll(create, { timeout: PATIENCE_MS, interval: 500 }).toBe('operator');
-}, 120_000);
+});
