@@ -61,7 +61,9 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
   const contents = await own.contents();
   const options = {
     ...given,
-    ledger: new MountedLedger(given.readLedger, given.address.namespace),
+    ledger: new MountedLedger(given.readLedger, given.address.namespace, (configMap) =>
+      log.warn({ configMap }, 'a page of the ledger is damaged, so restore uses only the other pages'),
+    ),
     // A disk that has timelines never falls back to DNS names: it can start without peers, and DNS may not know a peer that is
     // not ready yet.
     usesNamesFromMs: contents.kind === 'Timelines' ? Infinity : clock.monotonicMs() + ROSTER_TIMEOUT_MS,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
   clusterUidOf,
+  configMapName,
   currentEntries,
   decodePage,
   fileName,
@@ -41,9 +42,15 @@ export async function readLedgerFiles(directory: string): Promise<LedgerFiles> {
 export class MountedLedger {
   private readonly readFiles: () => Promise<LedgerFiles>;
   private readonly namespace: string | undefined;
+  private readonly onDamage: (configMap: string) => void;
   private last: { readonly source: unknown; readonly content: LedgerContent } | undefined;
 
-  constructor(readFiles: () => Promise<LedgerFiles>, namespace: string | undefined) {
+  constructor(
+    readFiles: () => Promise<LedgerFiles>,
+    namespace: string | undefined,
+    onDamage: (configMap: string) => void,
+  ) {
+    this.onDamage = onDamage;
     this.readFiles = readFiles;
     this.namespace = namespace;
   }
@@ -64,7 +71,9 @@ export class MountedLedger {
 
   private parse(uid: string, files: LedgerFiles): LedgerContent {
     const read = (number: number) => {
-      const page = decodePage(files.get(fileName(uid, number)));
+      const bytes = files.get(fileName(uid, number));
+      const page = decodePage(bytes);
+      if (bytes !== undefined && page === undefined) this.onDamage(configMapName(number));
       return page?.namespace === (this.namespace ?? page?.namespace) ? page : undefined;
     };
     const stored = read(JOURNAL);

@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
+import { configMapName, decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
 import { JOURNAL_ENTRIES_MAX, Ledger, SMALL_JOURNAL_ENTRIES } from '../../../src/controllers/state/ledger.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
 import { KubeApiError } from '../../../src/kube/api-error.ts';
@@ -50,8 +50,12 @@ async function filled(count: number) {
 const linesOf = (entries: Iterable<readonly [string, { packed: string }]>) =>
   [...entries].map(([key, { packed }]) => `${key} ${packed}`).sort();
 const entriesOf = (table: TimelineTable) => [...table.values()].map((record) => [record.name.key, record] as const);
-const mount = (pages: Pages, namespace = 'neon') =>
-  new MountedLedger(async () => new Map([...pages].map(([page, bytes]) => [fileName('uid', page), bytes])), namespace);
+const mount = (pages: Pages, namespace = 'neon', onDamage = (_configMap: string) => {}) =>
+  new MountedLedger(
+    async () => new Map([...pages].map(([page, bytes]) => [fileName('uid', page), bytes])),
+    namespace,
+    onDamage,
+  );
 
 async function expectStored(pages: Pages, table: TimelineTable) {
   const [next, { entries, isWhole }] = [await start(pages), await mount(pages).read({ clusterUid: 'uid' })];
@@ -173,6 +177,18 @@ test('a damaged journal costs only its own entries, and is reported', async () =
   expect([table.size, mounted.entries.size, mounted.isWhole, pages.damaged]).toEqual([inShards, inShards, false, [0]]);
   await ledger.save(never);
   await expectStored(pages, table);
+});
+
+test('restore reports a damaged page once, and a missing page not at all', async () => {
+  const { pages } = await filled(LARGE);
+  const [damaged, missing] = decodePage(pages.get(0))!.shards;
+  pages.set(damaged!, Buffer.from('x'));
+  expect(pages.delete(missing!)).toBe(true);
+  const reported: string[] = [];
+  const mounted = mount(pages, 'neon', (configMap) => void reported.push(configMap));
+  await mounted.read({ clusterUid: 'uid' });
+  await mounted.read({ clusterUid: 'uid' });
+  expect(reported).toEqual([configMapName(damaged!)]);
 });
 
 test('a page with other line ends or blank lines reads like a clean one', async () => {
