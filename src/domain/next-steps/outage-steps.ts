@@ -117,8 +117,9 @@ function whyNoNewVolume({ safekeepers, remedy, heldBy }: NodeOutage): string | u
 function alternativesTo({ remedy, nodes, offered, signOfLife, ...outage }: NodeOutage): Way[] {
   if (signOfLife !== undefined) return [];
   const onlyIf = `safekeeper ${offered} can never run on its volume again`;
+  // Without the permission to read nodes and volumes, the operator does not know whether the volume could move to another node.
   const place = outage.isPlaceUnchecked
-    ? 'First make sure that a node without a safekeeper can take the pod and a new volume. '
+    ? 'A network volume need not be given up: once its node is powered off, the taint node.kubernetes.io/out-of-service lets the pod move with its data. For a local volume, first make sure that a node without a safekeeper can take the pod and a new volume. '
     : '';
   if (remedy === 'TaintOutOfService')
     return [

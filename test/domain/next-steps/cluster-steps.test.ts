@@ -163,3 +163,9 @@ test("a rescue's own obstacle comes before the disks that it has given up", () =
   const { caution, recommended } = nextSteps(causes);
   expect([caution?.text, recommended]).toEqual([expect.stringContaining('Do not stop a compute'), QUOTE]);
 });
+
+test.each(['NewDisk', 'GiveUpDisk'] as const)('%s names the taint first if the kind of volume is unknown', (remedy) => {
+  const textOf = (isPlaceUnchecked: boolean) => nextSteps([down({ remedy, isPlaceUnchecked })]).alternatives[0]!.text;
+  expect(textOf(true)).toMatch(/out-of-service.*safekeeper 3/);
+  expect(textOf(false)).not.toContain('out-of-service');
+});
