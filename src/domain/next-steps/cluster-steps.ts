@@ -1,7 +1,14 @@
 import { countOf, nameAll } from '../../base/text.ts';
 import { type Advice, MAKE_OBJECTS } from '../advice.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
-import { BRING_DISK_BACK, KEEP_COPIES, offerRescue, RESCUE_TERMS, rescueInstead } from './lost-quorum.ts';
+import {
+  BRING_DISK_BACK,
+  KEEP_COPIES,
+  offerRescue,
+  RESCUE_TERMS,
+  rescueInstead,
+  TWO_HISTORIES_TERMS,
+} from './lost-quorum.ts';
 import { NOTICE_STEPS } from './notice-steps.ts';
 import { type NodeOutage, waysOutOf } from './outage-steps.ts';
 import { RELEASE_BRAKE } from './timeline-steps.ts';
@@ -181,8 +188,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: 'Two different histories of WAL were committed, and only one can go on. See which commits a rescue would keep',
       action: { kind: 'ShowRescue' },
     };
-    const terms = { onlyIf: 'you agree with that plan', price: 'the commits of the other history are lost' };
-    return isRescuable ? [look, { ...terms, ...offerRescue(true) }] : [look];
+    return isRescuable ? [look, { ...TWO_HISTORIES_TERMS, ...offerRescue(true) }] : [look];
   },
   RescueRefused: ({ text, command }) => [{ ...RESCUE_TERMS, text, command }],
   RescueNeedsConsent: ({ text, gone, deletesOutdated, isDiskExpected }) =>

@@ -23,6 +23,11 @@ export const RESCUE_TERMS = {
   price: 'commits that only the lost disks had are lost',
 } as const;
 
+export const TWO_HISTORIES_TERMS = {
+  onlyIf: 'you agree with that plan',
+  price: 'the commits of the other history are lost',
+} as const;
+
 /**
  * Advises `rescue` if its plan can be accepted without further options. Otherwise advises `rescue --dry-run`, which shows what
  * the plan needs.

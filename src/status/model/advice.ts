@@ -4,7 +4,7 @@ import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Quote } from '../../domain/next-steps/cluster-steps.ts';
 import { marked } from '../../domain/next-steps/way.ts';
-import { offerRescue } from '../../domain/next-steps/lost-quorum.ts';
+import { offerRescue, RESCUE_TERMS, TWO_HISTORIES_TERMS } from '../../domain/next-steps/lost-quorum.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { lineForReader } from './commands.ts';
@@ -25,7 +25,8 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   const note = (action: Action) => ({ command: commandFor(object, action, context) });
   const isCluster = object.kind === CLUSTER_NAMES.kind;
   const proposal = isCluster ? undefined : object.status?.proposal;
-  const loss = `This gives up ${describeLoss(proposal?.walLostBytes)}:`;
+  // This has to fit one line, so that the command is still visible on a small terminal.
+  const loss = `Alternative, which gives up ${describeLoss(proposal?.walLostBytes)}:`;
   const isPlanned = !isCluster && object.status?.rescue?.phase === 'Planned';
   const forced = isPlanned ? [] : [{ text: loss, ...note({ kind: 'ForceDonor' }) }];
   const advised = isCluster || isPlanned ? {} : advisedCommand(object, context);
@@ -56,8 +57,15 @@ export function alternativeOf({ status }: SafekeeperTimeline, context: ViewConte
 function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
   const obstacles = isRescuable(timeline) ? [] : obstacleToRescue(timeline, context);
   if (obstacles.length > 0) return obstacles;
-  const { text, action } = offerRescue(isRescuable(timeline), { kind: 'RescueTimeline' });
-  return [{ text: `${text}:`, command: commandFor(timeline, action, context) }];
+  const offer = offerRescue(isRescuable(timeline), { kind: 'RescueTimeline' });
+  const terms = hasTwoHistories(timeline) ? TWO_HISTORIES_TERMS : RESCUE_TERMS;
+  // If the rescue cannot begin, the command only shows the plan, and so has no price.
+  const { text } = isRescuable(timeline) ? marked({ ...terms, ...offer }) : offer;
+  return [{ text: `${text}:`, command: commandFor(timeline, offer.action, context) }];
+}
+
+export function hasTwoHistories({ status }: SafekeeperTimeline): boolean {
+  return status?.baseline?.conflict !== undefined;
 }
 
 /** Whether `rescue` would begin the timeline's plan. */

@@ -15,6 +15,7 @@ import {
   advisedCommand,
   alternativeOf,
   commandFor,
+  hasTwoHistories,
   isPaused,
   isPausedItself,
   isRescuable,
@@ -23,7 +24,7 @@ import {
 import { type ClusterFacts, waitingIds } from './answer.ts';
 import { readFix } from './commands.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
-import { hasTwoHistories, nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
+import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { absentIds, lateRestoreIds, startingIds } from './new-pods.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';

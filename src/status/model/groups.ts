@@ -2,6 +2,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
 import { countOf } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
+import { hasTwoHistories } from './advice.ts';
 import { clusterKeyOf } from './scope.ts';
 import { isUnavailable, reasonOf, type Severity, severityOf } from './severity.ts';
 import { compareWorst } from './worst.ts';
@@ -48,10 +49,6 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
   ]
     .join(' ')
     .trimEnd();
-}
-
-export function hasTwoHistories({ status }: SafekeeperTimeline): boolean {
-  return status?.baseline?.conflict !== undefined;
 }
 
 /** `safekeeper 2 Lost, safekeeper 3 Unreachable` */

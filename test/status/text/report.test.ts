@@ -140,10 +140,18 @@ describe('the report', () => {
     const lines = report(seen, { width: 159, connectionArguments: ' --context prod' });
     expect(lines).toContain('       → kubectl safekeepers approve a -n neon --context prod');
     const forced = lines.indexOf('       → kubectl safekeepers force-donor b -n neon --context prod');
-    expect(lines[forced - 1]).toBe('       This gives up at least 16777216 bytes of WAL (16.0 MiB):');
+    expect(lines[forced - 1]).toBe('       Alternative, which gives up at least 16777216 bytes of WAL (16.0 MiB):');
     expect(report(seen, { isContextNamespace: true })).toContain('       → kubectl safekeepers approve a');
     const unknown = report(overview([], [timelineObject('b', quorumLostStatus('x', 0))]));
-    expect(unknown).toContain('       This gives up an unknown part of the WAL:');
+    expect(unknown).toContain('       Alternative, which gives up an unknown part of the WAL:');
+  });
+
+  test('marks the rescue of a single timeline as an alternative, with its price', () => {
+    const plan = { id: 'a', phase: 'Planned', decision: 'a', hasCompute: false, absent: [], deletes: [] };
+    const rescue = { ...plan, lsn: '0/1', committedLsn: '0/1', walLostBytes: 0 };
+    const lines = report(overview([], [timelineObject('b', { ...quorumLostStatus(), rescue })]), { width: 250 });
+    const command = lines.findIndex((line) => line.includes('→ kubectl safekeepers rescue b'));
+    expect(lines[command - 1]).toMatch(/^ +Alternative, only if no lost disk can come back\. Its price: /);
   });
 
   test('says when the next attempt is after a failure, and how long a pull without progress has taken', () => {
