@@ -203,7 +203,7 @@ spec:
         - name: safekeeper-operator
           projected:
             sources:
-              # The operator's record of every timeline.
+              # The ledger, in which the operator lists every timeline.
               - configMap: { name: safekeeper-operator-ledger-0, optional: true }
               - configMap: { name: safekeeper-operator-ledger-1, optional: true }
               - configMap: { name: safekeeper-operator-ledger-2, optional: true }

@@ -34,13 +34,13 @@ export async function followLinks(
 ): Promise<FollowedEntry[]> {
   const followed: FollowedEntry[] = [];
   for (const { name, kind } of entries) {
-    followed.push({ name, kind: kind === 'Other' ? await kindBehind(files, join(directory, name)) : kind });
+    followed.push({ name, kind: kind === 'Other' ? await kindOfTarget(files, join(directory, name)) : kind });
   }
   return followed;
 }
 
 /** An unreadable directory counts as a directory; reading it reports the error. */
-async function kindBehind(files: FileSystem, path: string): Promise<EntryKind | undefined> {
+async function kindOfTarget(files: FileSystem, path: string): Promise<EntryKind | undefined> {
   try {
     await files.list(path);
     return 'Directory';

@@ -18,7 +18,7 @@ import type { StorageService } from './service-storage.ts';
 const RETRY_DELAY_MS = 250;
 const COPY_POLL_MS = 500;
 /** HTTP status of a range that begins where the object has ended. */
-const BEHIND_THE_END = 416;
+const PAST_THE_END = 416;
 
 /** Import this module only when needed: the SDK takes a third of a second to load. */
 export async function connectAzure({ account, container, endpoint }: AzureLocation): Promise<StorageService> {
@@ -65,7 +65,7 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
         content.destroy();
         throw isPart ? unfinishedCopy() : new Error('the response is not the requested byte range of the object');
       } catch (error) {
-        if (error instanceof RestError && error.statusCode === BEHIND_THE_END) return new Uint8Array(0);
+        if (error instanceof RestError && error.statusCode === PAST_THE_END) return new Uint8Array(0);
         throw error;
       }
     },

@@ -106,7 +106,7 @@ export function wrapWords(words: readonly string[], gap: string, width: number):
 }
 
 /** Wraps a text after `lead`, with further lines below its first one. */
-export function foldBehind(lead: string, text: string, width: number): string[] {
+export function foldAfter(lead: string, text: string, width: number): string[] {
   if (width === Infinity) return [lead + text];
   const indent = widthOf(lead);
   const [first = '', ...rest] = wrapWords(text.split(' '), ' ', Math.max(1, width - indent));
@@ -116,5 +116,5 @@ export function foldBehind(lead: string, text: string, width: number): string[] 
 /** The same for the last column of a line, which follows at least two spaces. */
 export function foldColumns(line: string, width: number): string[] {
   const [lead = ''] = /^ *(?:\S+(?: \S+)* {2,})*/.exec(line) ?? [];
-  return foldBehind(lead, line.slice(lead.length), width);
+  return foldAfter(lead, line.slice(lead.length), width);
 }

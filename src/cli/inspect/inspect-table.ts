@@ -9,7 +9,7 @@ import { type DirectoryReport, isSound, type TimelineReport } from '../../inspec
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import type { InspectTotals, InspectView } from './inspect-view.ts';
 import type { Glyphs } from '../../terminal/glyphs.ts';
-import { foldBehind, wrapWords } from '../../terminal/line.ts';
+import { foldAfter, wrapWords } from '../../terminal/line.ts';
 import type { Colors } from '../../terminal/paint.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 
@@ -67,7 +67,7 @@ export class InspectTable implements InspectView {
       const { content, version } = report.controlFile;
       lines.push(
         ...details(content, version)
-          .flatMap((line) => foldBehind(INDENT, line, width))
+          .flatMap((line) => foldAfter(INDENT, line, width))
           .map((line) => colors.dim(line)),
       );
     }
@@ -80,7 +80,7 @@ export class InspectTable implements InspectView {
     const lines = [
       ...(this.isBegun ? [''] : []),
       ...report.findings.flatMap((finding) => findingLines(finding, this.look)),
-      ...foldBehind(
+      ...foldAfter(
         `${summaryMark(totals, this.look)} `,
         `${visible(report.path)}${owner}: ${summary(totals)}`,
         this.look.width,
@@ -144,7 +144,7 @@ function findingLines(finding: Finding, { colors, glyphs, width }: Look, replica
   const isProblem = severityOf(finding) === 'Problem';
   const sign = isProblem ? colors.red(glyphs.needsYou) : colors.yellow(glyphs.atRisk);
   const kind = isProblem ? colors.red(finding.kind) : colors.yellow(finding.kind);
-  return foldBehind(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding, replica))}`, width);
+  return foldAfter(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding, replica))}`, width);
 }
 
 function mark(report: TimelineReport, { colors, glyphs }: Look): string {

@@ -28,7 +28,7 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // The check is costly, because it reads up to two segments. Once two histories are on record, a hollow replica that differs changes
+  // The check is costly, because it reads up to two segments. Once two histories are known, a hollow replica that differs changes
   // nothing. Before that, it must be checked: a safekeeper that has lost its last WAL file is hollow, and has zeros in place of that WAL.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];

@@ -106,7 +106,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   TooFewSafekeepers: ({ replacedMajority }) => {
     const { text, note } =
       replacedMajority === undefined
-        ? { text: 'Start them, if need be on empty disks', note: undefined }
+        ? { text: 'Start them, on empty disks if their own are lost', note: undefined }
         : undoReplacements(replacedMajority);
     return {
       problem: `Fewer than a majority of the timeline's safekeepers are running. ${text}.${note === undefined ? '' : ` ${note}`}`,
@@ -128,7 +128,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   FormerMemberInTheWay: setOldReplicaAside,
   FormerMemberUnreachable: ({ id }) => ({
-    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring it back, if need be on an empty disk. If it is gone for good, name it in spec.replace.`,
+    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring it back, on an empty disk if its own is lost. If it is gone for good, name it in spec.replace.`,
     action: { kind: 'ListPods' },
   }),
   MembersDiffer: ({ members }) => ({

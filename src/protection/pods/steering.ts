@@ -10,8 +10,8 @@ import type { Pod } from './pod.ts';
 // ignored it once, the local volume would tie the pod to the wrong node for good.
 
 /**
- * `repair --new-disk` records in an annotation of the cluster that a volume is being replaced. The command exits without waiting for the
- * new pod, so the record has to expire by itself. The record expires after this time, but not while the new pod is still unscheduled.
+ * `repair --new-disk` notes in an annotation of the cluster that a volume is being replaced. The command exits without waiting for the
+ * new pod, so that note has to expire by itself. It expires after this time, but not while the new pod is still unscheduled.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**

@@ -16,12 +16,12 @@ export async function isWithinRecord(
   position: Lsn,
   segmentBytes: number,
 ): Promise<boolean | undefined> {
-  const behindHeader = (at: bigint) => {
+  const afterHeader = (at: bigint) => {
     if (at % BigInt(WAL_PAGE_BYTES) !== 0n) return at;
     return at + BigInt(at % BigInt(segmentBytes) === 0n ? LONG_PAGE_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES);
   };
-  const start = behindHeader(((position + LINK_BYTES - 1n) / LINK_BYTES) * LINK_BYTES);
-  const linkLsn = behindHeader(start + BigInt(RECORD_PREVIOUS_OFFSET));
+  const start = afterHeader(((position + LINK_BYTES - 1n) / LINK_BYTES) * LINK_BYTES);
+  const linkLsn = afterHeader(start + BigInt(RECORD_PREVIOUS_OFFSET));
   let link = 0n;
   for (let at = 0n; at < LINK_BYTES; at++) {
     const byte = await readByte(lsn(linkLsn + at));

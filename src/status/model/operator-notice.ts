@@ -3,7 +3,7 @@ import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { Line } from '../../terminal/line.ts';
 import { ageOf } from '../../terminal/quantities.ts';
 import type { ViewContext } from './view-context.ts';
-import { wrapBehind } from './wrap.ts';
+import { wrapAfter } from './wrap.ts';
 import { commandOf } from '../../domain/advice.ts';
 import { sentence } from '../../base/text.ts';
 
@@ -51,8 +51,8 @@ export function noticeLines(notice: OperatorNotice, context: ViewContext): Line[
   const { glyphs, nowMs } = context;
   const text = describeNotice(notice, nowMs);
   return notice.kind !== 'Unknown'
-    ? wrapBehind(`${glyphs.needsYou} `, text, 'red', context)
-    : wrapBehind(`${glyphs.unseen} `, text, 'dim', context);
+    ? wrapAfter(`${glyphs.needsYou} `, text, 'red', context)
+    : wrapAfter(`${glyphs.unseen} `, text, 'dim', context);
 }
 
 /** The cluster as it can be shown. Without an operator its state is the last known one. */

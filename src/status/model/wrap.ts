@@ -10,7 +10,7 @@ const CONTINUES = ' \\';
 const WORD_OR_COMMAND = /(?:`kubectl (?:\\'|'[^']*'|[^`'])*`|[^ ])+/g;
 
 /** Wraps a text after `lead`, with further lines below its first one. */
-export function wrapBehind(lead: string, text: string, style: Style, context: ViewContext): Line[] {
+export function wrapAfter(lead: string, text: string, style: Style, context: ViewContext): Line[] {
   const room = context.width - widthOf(lead);
   const words = printable(forReader(text, context)).match(WORD_OR_COMMAND) ?? [];
   const lines: string[] = [];
@@ -22,7 +22,7 @@ export function wrapBehind(lead: string, text: string, style: Style, context: Vi
     lines.push(...wrapWords(open, ' ', Math.max(1, room)), ...rest.slice(0, -1));
     open = rest.slice(-1);
   }
-  return behind([plain(lead)], [...lines, ...wrapWords(open, ' ', Math.max(1, room))], style);
+  return withLead([plain(lead)], [...lines, ...wrapWords(open, ' ', Math.max(1, room))], style);
 }
 
 /** A pasted first line must not run alone, without the namespace and context that follow. */
@@ -68,21 +68,21 @@ export function wrapCommand(
   style: Style,
   { width }: Pick<ViewContext, 'width'>,
 ): Line[] {
-  return behind([plain(lead)], continued(printable(command), width - widthOf(lead)), style);
+  return withLead([plain(lead)], continued(printable(command), width - widthOf(lead)), style);
 }
 
 /** The same for facts separated by `gap`, which are only broken when a line has no room for them. */
-export function factsBehind(
+export function factsAfter(
   lead: Line,
   facts: readonly string[],
   gap: string,
   style: Style,
   { width }: Pick<ViewContext, 'width'>,
 ): Line[] {
-  return behind(lead, wrapWords(facts, gap, Math.max(1, width - lineWidth(lead))), style);
+  return withLead(lead, wrapWords(facts, gap, Math.max(1, width - lineWidth(lead))), style);
 }
 
-function behind(lead: Line, lines: readonly string[], style: Style): Line[] {
+function withLead(lead: Line, lines: readonly string[], style: Style): Line[] {
   const indent = [plain(' '.repeat(lineWidth(lead)))];
   // Spaces would part the pieces of a long argument.
   const leadOf = (index: number) => (/[^ ]\\$/.test(lines[index - 1] ?? '') ? [] : indent);
@@ -91,7 +91,7 @@ function behind(lead: Line, lines: readonly string[], style: Style): Line[] {
 
 export function noteLines(indent: string, notes: readonly Advice[], style: Style, context: ViewContext): Line[] {
   return notes.flatMap(({ text, command }) => [
-    ...(text === undefined ? [] : wrapBehind(indent, text, style, context)),
+    ...(text === undefined ? [] : wrapAfter(indent, text, style, context)),
     ...(command === undefined ? [] : wrapCommand(`${indent}${context.glyphs.todo} `, command, 'cyan', context)),
   ]);
 }

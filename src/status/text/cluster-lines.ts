@@ -4,7 +4,7 @@ import type { Answer } from '../model/answer.ts';
 import { type ClusterView, type Question, QUESTIONS, type SafekeeperView } from '../model/cluster.ts';
 import { severityMark, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
-import { factsBehind, noteLines, wrapBehind } from '../model/wrap.ts';
+import { factsAfter, noteLines, wrapAfter } from '../model/wrap.ts';
 
 const INDENT = '  ';
 const GAP = '  ';
@@ -26,12 +26,12 @@ const LABEL_WIDTH = LABELS.maintenance.length + 1;
 export function clusterForms(view: ClusterView, context: ViewContext): Line[][] {
   const { key, severity, message, answers, counts } = view;
   const mark = span(`${severityMark(severity, context.glyphs)} `, severityStyle(severity));
-  const head = [[mark, plain('cluster '), span(key, 'bold')], ...wrapBehind(INDENT, message, 'plain', context)];
+  const head = [[mark, plain('cluster '), span(key, 'bold')], ...wrapAfter(INDENT, message, 'plain', context)];
   const safekeepers = safekeeperLines(view.safekeepers, context);
   const verdicts = QUESTIONS.map((question) => `${LABELS[question]} ${answers[question].verdict}`);
-  const brief = factsBehind([plain(INDENT)], verdicts, GAP, severityStyle(severity), context);
+  const brief = factsAfter([plain(INDENT)], verdicts, GAP, severityStyle(severity), context);
   const full = [
-    ...(counts === undefined ? [] : wrapBehind(INDENT, counts, 'dim', context)),
+    ...(counts === undefined ? [] : wrapAfter(INDENT, counts, 'dim', context)),
     ...QUESTIONS.flatMap((question) => answerLines(LABELS[question], answers[question], context)),
   ];
   return [[...head, ...safekeepers, ...full], [...head, ...safekeepers, ...brief], [...head, ...brief], head];
@@ -42,7 +42,7 @@ function answerLines(label: string, { style, verdict, notes }: Answer, context: 
   const isList = notes.some(({ command }) => command !== undefined) || (label === LABELS.todo && notes.length > 1);
   const sentences = [`${verdict}.`, ...(isList ? [] : notes.map(({ text }) => text))];
   return [
-    ...wrapBehind(lead, sentences.join(' '), style, context),
+    ...wrapAfter(lead, sentences.join(' '), style, context),
     ...(isList ? noteLines(INDENT + GAP, notes, 'plain', context) : []),
   ];
 }

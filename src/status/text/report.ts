@@ -10,7 +10,7 @@ import { describeCounts, type SeverityCounts, severityOf } from '../model/severi
 import { groupLines, timelineLine, timelineLines } from './timeline-lines.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { leftOut, totalOf } from '../model/worst.ts';
-import { wrapBehind } from '../model/wrap.ts';
+import { wrapAfter } from '../model/wrap.ts';
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
 /** Lines that clusters always get in a picture, at least for a state or a count. */
@@ -107,7 +107,7 @@ function summaryLines({ timelineCounts, groups }: Overview, context: ViewContext
   const text = `${countOf(totalOf(timelineCounts), 'timeline')}: ${describeCounts(timelineCounts)}`;
   const troubled = groups.filter(({ severity }) => severity !== 'Redundant');
   const listed = troubled.some(({ count }) => count > 1) ? Math.max(0, Math.min(GROUPS_MAX, height * GROUPS_SHARE)) : 0;
-  return [...wrapBehind('', text, 'bold', context), ...groupLines(troubled.slice(0, listed))];
+  return [...wrapAfter('', text, 'bold', context), ...groupLines(troubled.slice(0, listed))];
 }
 
 /** Timelines with the same trouble as one before them. One line is enough for these. */
@@ -121,7 +121,7 @@ function notShown(what: string, counts: SeverityCounts, context: ViewContext, is
   const total = totalOf(counts);
   if (total === 0) return [];
   const how = isPicture ? '' : ' (--all shows all)';
-  return wrapBehind('', `and ${countOf(total, `more ${what}`)}: ${describeCounts(counts)}${how}`, 'dim', context);
+  return wrapAfter('', `and ${countOf(total, `more ${what}`)}: ${describeCounts(counts)}${how}`, 'dim', context);
 }
 
 /** Message when there is nothing to show. */

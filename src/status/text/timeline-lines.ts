@@ -28,7 +28,7 @@ import { describeRecovery, recoveryBar, summarizeProgress } from '../model/rates
 import { type Severity, severityMark, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from '../model/wal-bars.ts';
-import { factsBehind, noteLines, wrapBehind } from '../model/wrap.ts';
+import { factsAfter, noteLines, wrapAfter } from '../model/wrap.ts';
 
 const REDUNDANCY_WIDTH = 5;
 const INDENT = ' '.repeat(7);
@@ -53,8 +53,8 @@ export function timelineLines(timeline: SafekeeperTimeline, context: ViewContext
   const ids = [`tenant ${timeline.spec.tenantId},`, `timeline ${timeline.spec.timelineId}`];
   return [
     ...head,
-    ...(isDetailed ? factsBehind([plain(INDENT)], ids, ' ', 'dim', context) : []),
-    ...messages.flatMap((text) => wrapBehind(INDENT, text, 'plain', context)),
+    ...(isDetailed ? factsAfter([plain(INDENT)], ids, ' ', 'dim', context) : []),
+    ...messages.flatMap((text) => wrapAfter(INDENT, text, 'plain', context)),
     ...replicaLines(timeline, isDetailed, context),
     ...(isDetailed ? (status.history ?? []).flatMap((entry) => historyLines(entry, context)) : []),
     ...noteLines(INDENT, adviceOf(timeline, context), 'red', context),
@@ -91,7 +91,7 @@ function headLines(timeline: SafekeeperTimeline, severity: Severity, context: Vi
   const reason = span(printable(describeState(timeline)), style);
   const fits = widthOf(name) + 2 + widthOf(reason.text) <= room;
   if (fits) return [[start, span(name, 'bold'), plain('  '), reason]];
-  const [first = [], ...rest] = wrapBehind(INDENT, name, 'bold', context);
+  const [first = [], ...rest] = wrapAfter(INDENT, name, 'bold', context);
   return [[start, ...first.slice(1)], ...rest, [plain(INDENT), reason]];
 }
 
@@ -132,17 +132,17 @@ function replicaLines(timeline: SafekeeperTimeline, isDetailed: boolean, context
 function recoveryLines(start: Line, key: string, recovery: RecoveryEntry, context: ViewContext): Line[] {
   const bar = recoveryBar(recovery, barCells(context), context.glyphs);
   const phrases = describeRecovery(key, recovery, context).split(/(?<=,) /);
-  return behindBar([...start, ...bar], phrases, ' ', 'cyan', context);
+  return afterBar([...start, ...bar], phrases, ' ', 'cyan', context);
 }
 
 /** Facts beside a bar, or below it when there is no room for the longest one. */
-function behindBar(bar: Line, facts: readonly string[], gap: string, style: Style, context: ViewContext): Line[] {
+function afterBar(bar: Line, facts: readonly string[], gap: string, style: Style, context: ViewContext): Line[] {
   if (facts.length === 0) return [bar];
   const lead = [...bar, plain('  ')];
   const room = context.width - lineWidth(lead);
   return facts.every((fact) => widthOf(fact) <= room)
-    ? factsBehind(lead, facts, gap, style, context)
-    : [bar, ...factsBehind([plain(REPLICA_INDENT)], facts, gap, style, context)];
+    ? factsAfter(lead, facts, gap, style, context)
+    : [bar, ...factsAfter([plain(REPLICA_INDENT)], facts, gap, style, context)];
 }
 
 function replicaStart({ safekeeperId, state }: ReplicaEntry, idWidth: number, stateWidth: number): Line {
@@ -162,13 +162,13 @@ function replicaLine(start: Line, position: ReplicaPosition, isDetailed: boolean
     span(glyphs.full.repeat(full), stateStyle(entry.state)),
     span(glyphs.empty.repeat(cells - full), 'dim'),
   ];
-  const lines = behindBar([...start, ...bar], replicaFacts(position, isDetailed, context), '  ', 'plain', context);
+  const lines = afterBar([...start, ...bar], replicaFacts(position, isDetailed, context), '  ', 'plain', context);
   const message = replicaMessage(entry);
-  return message === undefined ? lines : [...lines, ...wrapBehind(REPLICA_INDENT, message, 'dim', context)];
+  return message === undefined ? lines : [...lines, ...wrapAfter(REPLICA_INDENT, message, 'dim', context)];
 }
 
 function historyLines(entry: HistoryEntry, context: ViewContext): Line[] {
-  return wrapBehind(
+  return wrapAfter(
     INDENT,
     describeHistory(entry, context.nowMs),
     entry.outcome === 'Failed' ? 'yellow' : 'dim',

@@ -239,7 +239,7 @@ async function findStart(
         const [buffer] = allocateWalBuffers();
         const request = { ...stretch, walSegmentSize, pgVersion, systemId: 0n };
         const { boundaryLsn } = await verifyWal(objects, request, [buffer], bounds, signal);
-        return boundaryLsn === undefined ? address : behindHeader(boundaryLsn, walSegmentSize);
+        return boundaryLsn === undefined ? address : afterHeader(boundaryLsn, walSegmentSize);
       }
       // Records are aligned, and begin with their length.
       if (used >= 0) return lsn(fromLsn + BigInt(position + content + used - (used % 8)));
@@ -248,7 +248,7 @@ async function findStart(
 }
 
 /** The start of a record on a page that begins with it. */
-function behindHeader(boundaryLsn: Lsn, walSegmentSize: number): Lsn {
+function afterHeader(boundaryLsn: Lsn, walSegmentSize: number): Lsn {
   if (boundaryLsn % BigInt(WAL_PAGE_BYTES) !== 0n) return boundaryLsn;
   const isSegment = boundaryLsn % BigInt(walSegmentSize) === 0n;
   return lsn(boundaryLsn + BigInt(isSegment ? LONG_PAGE_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES));

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { shellWord } from '../../../src/base/text.ts';
-import { wrapBehind, wrapCommand } from '../../../src/status/model/wrap.ts';
+import { wrapAfter, wrapCommand } from '../../../src/status/model/wrap.ts';
 import { type Line, lineWidth } from '../../../src/terminal/line.ts';
 import { viewContext } from '../../support/status/objects.ts';
 
@@ -16,7 +16,7 @@ test.each([
   const command = `kubectl get pods --context ${shellWord(name)} -n neon`;
   const pasted = WIDTHS.flatMap((width) => {
     const alone = wrapCommand('  ', command, 'cyan', { width });
-    const inText = wrapBehind('  ', `Run \`${command}\`.`, 'cyan', { ...viewContext(), width });
+    const inText = wrapAfter('  ', `Run \`${command}\`.`, 'cyan', { ...viewContext(), width });
     expect(Math.max(...[...alone, ...inText].map(lineWidth))).toBeLessThanOrEqual(width);
     return [textOf(alone), /`([^]*)`/.exec(textOf(inText))![1]];
   });
