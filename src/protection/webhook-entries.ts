@@ -1,8 +1,10 @@
 import { planBudget } from './disruptions/budget-plan.ts';
 import type { Evidence } from './findings/evidence.ts';
+import { isAccepted } from './findings/finding.ts';
 import { isReplaced } from './pods/cluster-view.ts';
 import { isTerminating } from './pods/pod.ts';
-import { awaitedClaims } from './pods/steering.ts';
+import { awaitedClaims, disksUnderWay } from './pods/steering.ts';
+import type { GuardedClaim } from './webhook/claim-guard.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /**
@@ -22,13 +24,30 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   return {
     inject:
       protection?.injectRestore === true
-        ? { selector, failurePolicy: protection.failurePolicy, awaitedClaims: claims }
+        ? {
+            selector,
+            failurePolicy: protection.failurePolicy,
+            awaitedClaims: claims,
+            guardedClaim: guardedClaim(evidence),
+          }
         : undefined,
     // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. For all the operator knows, somebody else's budget
     // selects the pods, and that would keep the operator from using its own budget.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
+}
+
+/**
+ * The claim that the operator is replacing, until the new pod is scheduled. A claim that `repair --new-disk` has replaced is not guarded.
+ * That command has exited by then, so nothing would steer the pod elsewhere if the scheduler kept choosing a refused node.
+ */
+function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
+  const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);
+  const mayShareNode = isAccepted(evidence.spec, { reason: 'MajorityOnOneNode' });
+  if (own === undefined || own.avoidNodes.length === 0 || mayShareNode) return undefined;
+  const { claim, avoidNodes } = own;
+  return awaitedClaims(evidence, evidence.nowMs).includes(claim) ? { claim, avoidNodes } : undefined;
 }
 
 /**

@@ -11,6 +11,7 @@ import { type ClusterView, neededIds } from '../../src/protection/pods/cluster-v
 import { findRestore } from '../../src/protection/pods/layout.ts';
 import { type Node, ZONE } from '../../src/protection/pods/nodes.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
+import { planWebhook } from '../../src/protection/webhook-entries.ts';
 import { awaitedClaims, isFitNextPod } from '../../src/protection/pods/steering.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
@@ -294,6 +295,35 @@ describe('the steps', () => {
     ['nor its pod', { claim: FRESH, pods: [scheduled] }, { kind: 'Done' }],
   ])('%s', (_, changes, step) => {
     expect(planNewDisk(factsWith({ decided, volume: RETAINED, ...changes }))).toMatchObject(step);
+  });
+
+  test('a pod that waits with a spread constraint gets node names if a peer has no pod, and a node is free', () => {
+    const spread = { ...decided, isSpread: true };
+    const places = [{ safekeeper: 1, node: 'node-1' }];
+    const status = { internal: { newDisk: spread, places } };
+    const pods = [admitted(viewWith({ status }))];
+    const claim = { ...FRESH, metadata: { ...FRESH.metadata, annotations: {} }, spec: { storageClassName: 'local' } };
+    const stepWith = (changes: Changes, missingCount = 1) => {
+      const facts = factsWith({ decided: spread, status, claim, pods, ...changes });
+      return planNewDisk({ ...facts, view: { ...facts.view, pods: facts.view.pods.slice(missingCount) } });
+    };
+    expect(stepWith({})).toEqual({ kind: 'Decide', disk: decided });
+    const provisioning = { claim: { ...claim, metadata: FRESH.metadata } };
+    for (const step of [
+      stepWith({}, 0),
+      stepWith({ nodes: nodesWith().slice(0, 3) }),
+      stepWith(provisioning),
+      stepWith(PERSON),
+    ])
+      expect(step).toEqual({ kind: 'Await', what: 'NextPod' });
+  });
+
+  test("only the operator's own new claim is guarded, until its pod has a node or may share one", () => {
+    const guardOf = (view: ClusterView) => planWebhook({ ...view, mayChange: true, nowMs }).inject.guardedClaim;
+    expect(guardOf(viewWith({ pods: [fit] }))).toEqual({ claim: 'data-sk-2', avoidNodes: ['node-1', 'node-2'] });
+    expect(guardOf(viewWith({ pods: [scheduled] }))).toBeUndefined();
+    expect(guardOf(viewWith({ spec: accepting('MajorityOnOneNode') }))).toBeUndefined();
+    expect(guardOf({ ...viewWith(), orderedDisk: decided })).toBeUndefined();
   });
 
   test("the webhook narrows each of the pod's own alternatives, and no other pod's", () => {

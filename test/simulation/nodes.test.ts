@@ -373,6 +373,25 @@ test('the successor waits for an autoscaler, and meanwhile other pods start with
   await onNodes(ON, script, 0, { failurePolicy: 'Ignore' });
 });
 
+test('a new pod passes over the node of a peer whose own pod waits for it', async () => {
+  const script = async (world: World, nodes: Nodes) => {
+    for (const spare of nodes.names.filter((name) => !name.startsWith('node-'))) nodes.cordon(spare);
+    nodes.fail('node-1', 'Off');
+    nodes.deleteObject('node-1');
+    await world.pass(2 * DELAY_S);
+    expect(world.resources.status.internal?.newDisk?.isSpread).toBe(true);
+    world.neon.emit('fault');
+    world.kubernetes.delete('pods', 'safekeeper-3');
+    await world.pass(60);
+    expect(world.kubernetes.get('pods', 'safekeeper-1')?.spec.nodeName).toBeUndefined();
+    expect(outageOf(world)?.remedy).toBe('AddNode');
+    nodes.add('added');
+    await world.pass(60);
+    expect(world.kubernetes.get('pods', 'safekeeper-1')?.spec.nodeName).toBe('added');
+  };
+  await onNodes(ON, script, 0, { nodes: 'OrderedReady' });
+});
+
 test('a node that keeps coming back without its disk does not start the delay anew', async () => {
   await onNodes(ON, async (world, nodes) => {
     for (let count = 0; count < 2; count++) {

@@ -9,7 +9,7 @@ import { isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf }
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
 import { disksUnderWay, isFitNextPod, usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
-import { homeOf, isHomeGivenUp, placeNextPod } from './placement.ts';
+import { homeOf, isHomeGivenUp, placeByNames, placeNextPod } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). Each step follows from the
@@ -131,7 +131,15 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   const objection = old === undefined ? objectionOf(facts.nextPodProblem) : (whyAlive(facts) ?? whyNeeded(facts));
   if (pod !== undefined) return objection === undefined ? deletePod(facts, pod) : { kind: 'Hold', ...objection };
   if (facts.claim === undefined) return { kind: 'CreateClaim', disk: decided };
-  return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'NextPod' };
+  return users.some(isScheduled) ? { kind: 'Done' } : awaitNode(facts, facts.claim, decided);
+}
+
+/** The step while the new pod has no node. After a change of the decision, the pod no longer fits it, and so is created again. */
+function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
+  const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
+  return placement === undefined
+    ? { kind: 'Await', what: 'NextPod' }
+    : { kind: 'Decide', disk: { ...decided, ...placement } };
 }
 
 /**

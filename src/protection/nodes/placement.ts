@@ -5,7 +5,16 @@ import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { isAccepted } from '../findings/finding.ts';
 import { type ClusterView, idOf, isReplaced, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
-import { HOSTNAME, isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
+import {
+  HOSTNAME,
+  isUp,
+  type Node,
+  nodeOfVolume,
+  type PersistentVolume,
+  SELECTED_NODE,
+  stateOf,
+  zoneOf,
+} from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { amountOf, matchesNode, whyNotOn } from '../pods/scheduling.ts';
 import { usesClaim } from '../pods/steering.ts';
@@ -40,8 +49,7 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
   const tie = fitting.length === 0 ? whyTied(facts) : undefined;
   if (tie !== undefined) return err({ why: tie });
   const placement = crowdedPlaces(facts, claim);
-  const isFree = (node: Node) =>
-    !placement.avoidNodes.includes(node.metadata.name) && !placement.avoidZones.includes(zoneOf(node) ?? '');
+  const isFree = (node: Node) => isAllowedBy(placement, node);
   const isFirstToBind = bindsAtOnce(facts, claim);
   const canSteer = view.spec.protection?.injectRestore === true && !isFirstToBind;
   if (canSteer && fitting.some(isFree))
@@ -61,6 +69,30 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
     ? `the new volume may be created on node ${wrong.metadata.name}, where the pod cannot run, or would share a node or zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
     : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
   return err({ why, finding: reason });
+}
+
+/**
+ * A placement by node names, for a pod that still waits with a topology spread constraint; undefined if the constraint can stay. Say that
+ * another safekeeper has lost its pod. The scheduler may then choose that safekeeper's node again and again, and be refused each time. The
+ * names replace the constraint only once a node is free, because Karpenter would add none afterwards.
+ */
+export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
+  const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
+  if (decided.isSpread !== true || hasNode) return undefined;
+  const fitting = fittingNodes(facts, claim);
+  const taken = nodesWithPeerPods(facts);
+  const looksFree = ({ metadata: { name } }: Node) => decided.avoidNodes.includes(name) && !taken.includes(name);
+  const placement = crowdedPlaces(facts, claim);
+  const hasFreeNode = fitting.some((node) => isAllowedBy(placement, node));
+  return hasFreeNode && facts.nodes.filter(isUp).some(looksFree) ? { ...placement, isSpread: undefined } : undefined;
+}
+
+function isAllowedBy({ avoidNodes, avoidZones }: Placement, node: Node): boolean {
+  return !avoidNodes.includes(node.metadata.name) && !avoidZones.includes(zoneOf(node) ?? '');
+}
+
+function nodesWithPeerPods({ view, id }: DiskFacts): string[] {
+  return view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? [])));
 }
 
 /**
@@ -103,9 +135,8 @@ function namesItsNode({ spec }: Pod): boolean {
  * the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
-  const { view, id, nodes } = facts;
-  const taken = view.pods.filter((pod) => idOf(view, pod) !== id).map(({ spec }) => spec.nodeName);
-  const isAlike = nodes
+  const taken = nodesWithPeerPods(facts);
+  const isAlike = facts.nodes
     .filter(isUp)
     .every(({ metadata: { name } }) => placement.avoidNodes.includes(name) === taken.includes(name));
   return isAlike ? { ...placement, isSpread: true } : placement;
@@ -173,11 +204,12 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
 }
 
 /** The nodes of all other safekeepers. That includes safekeepers that have no timelines yet, and pods whose safekeeper id is not known. */
-function nodesOfOthers({ view, id }: DiskFacts): string[] {
+function nodesOfOthers(facts: DiskFacts): string[] {
+  const { view, id } = facts;
   const staying = (view.status.safekeepers ?? []).flatMap((each) => (isReplaced(view, each.id) ? [] : each.id));
   return [
     ...[...neededIds(view), ...staying].flatMap((other) => (other === id ? [] : (lastNodeOf(view, other) ?? []))),
-    ...view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? []))),
+    ...nodesWithPeerPods(facts),
   ];
 }
 

@@ -14,6 +14,8 @@ export const VOLUMES: ResourceType<PersistentVolume> = {
 };
 
 export const HOSTNAME = 'kubernetes.io/hostname';
+/** The annotation of a claim in which the scheduler names the node for the claim's new volume. */
+export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
 export const ZONE = 'topology.kubernetes.io/zone';
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 /**

@@ -20,6 +20,7 @@ import { readView } from '../pods/read-view.ts';
 import { reviewEviction } from '../review-eviction.ts';
 import type { ScannedClusters } from '../scanned-cluster.ts';
 import { admit, ECHO, UNCHANGED, withNewestFacts } from './admit.ts';
+import { NODE_IS_TAKEN } from './claim-guard.ts';
 import { clusterOfPath, WEBHOOK_TIMEOUT_SECONDS } from './registration.ts';
 
 export interface HandlerOptions {
@@ -72,12 +73,12 @@ async function review(options: HandlerOptions, turns: Semaphore, message: Incomi
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
   const request = isObject(body) && isObject(body['request']) ? body['request'] : {};
   if (at === undefined || request['namespace'] !== at.namespace) throw new Failure('BadReview', EXPECTED);
-  const response = await (at.route === 'inject' ? answerCreation : answerEviction)(
-    options,
-    at,
-    request,
-    deadline.signal,
-  );
+  const answer = at.route === 'inject' ? answerCreation : answerEviction;
+  // The API server sends only those updates of claims that have to be refused (claim-guard.ts).
+  const isClaim = isObject(request['object']) && request['object']['kind'] === 'PersistentVolumeClaim';
+  const response = isClaim
+    ? { allowed: false, status: { message: NODE_IS_TAKEN } }
+    : await answer(options, at, request, deadline.signal);
   return { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', response: { uid: request['uid'], ...response } };
 }
 

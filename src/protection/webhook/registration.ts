@@ -6,6 +6,7 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { LabelSelector, PodSelector } from '../../api/pod-selection.ts';
 import type { ScannedClusters } from '../scanned-cluster.ts';
 import { HAS_RESTORE } from './cel.ts';
+import { choosesAvoidedNode, type GuardedClaim } from './claim-guard.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
@@ -37,8 +38,9 @@ type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
   readonly selector: PodSelector;
   /** A pod that uses one of these claims must go through the webhook. Its creation fails while the webhook is down. */
   readonly awaitedClaims?: readonly string[];
+  readonly guardedClaim?: GuardedClaim | undefined;
 };
-/** The requests about a cluster's pods that the API server should send to the webhook. */
+/** The requests about a cluster's pods and claims that the API server should send to the webhook. */
 export interface WebhookEntries {
   readonly inject?: Injection | undefined;
   readonly evict?: boolean;
@@ -73,7 +75,7 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Adds or removes one cluster's entries in the webhook's configuration. The entries are limited to that cluster's pods, so that no other
+ * Adds or removes one cluster's entries in the webhook's configuration. The entries are limited to that cluster, so that no other
  * pod depends on the webhook. All clusters share the configuration. Kubernetes deletes the configuration together with the operator's
  * namespace, so uninstalling the operator removes all entries.
  */
@@ -87,6 +89,7 @@ export async function register(
   const held = heldPods.length === 0 ? [] : [`request.name in ${JSON.stringify(heldPods)}`];
   const entries = [
     ...(inject === undefined ? [] : failingFor(injectionEntry(endpoint, cluster, inject), waitingPods(inject))),
+    ...(inject?.guardedClaim === undefined ? [] : [claimEntry(endpoint, cluster, inject.guardedClaim)]),
     ...(evict ? failingFor(evictionEntry(endpoint, cluster), held) : []),
   ];
   const configuration = await client.get(CONFIGURATIONS, { name: endpoint.service.name }, signal);
@@ -146,14 +149,20 @@ function usesClaimIn(list: string): string {
   return `has(object.spec.volumes) && object.spec.volumes.exists(v, has(v.persistentVolumeClaim) && v.persistentVolumeClaim.claimName in ${list})`;
 }
 
-function entryFor(endpoint: WebhookEndpoint, route: Route, cluster: ClusterName, resource: string) {
+function entryFor(
+  endpoint: WebhookEndpoint,
+  route: Route,
+  cluster: ClusterName,
+  resource: string,
+  operation = 'CREATE',
+) {
   return {
     clientConfig: {
       service: { ...endpoint.service, path: pathOf(route, cluster) },
       caBundle: Buffer.from(endpoint.caBundle()).toString('base64'),
     },
     rules: [
-      { apiGroups: [''], apiVersions: ['v1'], resources: [resource], operations: ['CREATE'], scope: 'Namespaced' },
+      { apiGroups: [''], apiVersions: ['v1'], resources: [resource], operations: [operation], scope: 'Namespaced' },
     ],
     namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': cluster.namespace } },
     matchPolicy: 'Equivalent',
@@ -177,6 +186,21 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
     },
     failurePolicy: 'Ignore',
     sideEffects: 'None',
+  };
+}
+
+/**
+ * The webhook entry that keeps a new volume off other safekeepers' nodes. It shares the route of the injection, so that an earlier release
+ * recognizes the entry as the cluster's, and removes it after a downgrade.
+ */
+function claimEntry(endpoint: WebhookEndpoint, cluster: ClusterName, guarded: GuardedClaim) {
+  return {
+    ...entryFor(endpoint, 'inject', cluster, 'persistentvolumeclaims', 'UPDATE'),
+    name: `${cluster.name}.${cluster.namespace}.safekeeper-volumes.safekeeper.dev`,
+    objectSelector: {},
+    failurePolicy: 'Fail',
+    sideEffects: 'None',
+    matchConditions: [{ name: 'avoided-node', expression: choosesAvoidedNode(guarded) }],
   };
 }
 

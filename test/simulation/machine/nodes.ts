@@ -44,6 +44,8 @@ export class Nodes {
   isWatched = () => true;
   /** Those whose last pod Kubernetes has evicted from a dead node, while the operator watched. */
   private readonly evicted = new Set<Safekeeper>();
+  /** Their pods fit a node on which the volume is refused. They do not count as unschedulable, so an autoscaler ignores them. */
+  private readonly refused = new Set<Safekeeper>();
   private readonly world: World;
   private readonly faults = new Map<string, { readonly fault: Fault; readonly atS: number }>();
   private readonly deletedAtS = new Map<string, number>();
@@ -128,6 +130,7 @@ export class Nodes {
   /** Adds a node for a pod that only lacks one. Like Karpenter, it ignores a pod that names nodes. */
   startAutoscaler(): void {
     const isHelped = (safekeeper: Safekeeper) => {
+      if (this.refused.has(safekeeper)) return false;
       const [spec, claim] = [this.podOf(safekeeper)?.spec, this.claimOf(safekeeper)];
       return spec && claim && !spec.nodeName && !claim.spec.volumeName && !JSON.stringify(spec).includes('matchFields');
     };
@@ -313,6 +316,7 @@ export class Nodes {
   }
 
   private schedule(safekeeper: Safekeeper): void {
+    this.refused.delete(safekeeper);
     const { kubernetes } = this.world;
     const [pod, claim] = [this.podOf(safekeeper), this.claimOf(safekeeper)];
     if (pod === undefined || pod.spec.nodeName || claim === undefined || claim.metadata.deletionTimestamp) return;
@@ -326,6 +330,9 @@ export class Nodes {
       .filter((node) => !excluded.includes(node) && home?.values?.includes(node) !== false)
       .toSorted((a, b) => this.guestsOf(b).length - this.guestsOf(a).length);
     if (nodeName === undefined) return;
+    // After a refusal the scheduler tries no other node, but later begins again, with the same preferences.
+    if (home === undefined && this.world.protection!.refusesVolume(claim.metadata.name, nodeName))
+      return void this.refused.add(safekeeper);
     if (home === undefined) this.provision(safekeeper, nodeName, new Map());
     kubernetes.patch('pods', pod.metadata.name, { spec: { nodeName }, status: { conditions: [] } });
   }

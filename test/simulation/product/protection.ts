@@ -195,6 +195,13 @@ export class Protection {
     );
   }
 
+  /** Whether the scheduler may not choose this node for the claim's volume, as in test/protection/claim-guard.real.test.ts. */
+  refusesVolume(claim: string, node: string): boolean {
+    return this.failingConditions('inject').some((condition) =>
+      ['selected-node', `"${claim}"`, `"${node}"`].every((part) => condition.includes(part)),
+    );
+  }
+
   private failingConditions(route: Route): string[] {
     const [{ webhooks = [] } = {}] = this.world.kubernetes.list(
       'mutatingwebhookconfigurations',
