@@ -73,7 +73,7 @@ export async function examine(
   return {
     evidence,
     unread: unread.map((what) =>
-      finding('Undetermined', `Cannot read the ${what}.`, { text: 'Check with the permission to read them' }),
+      finding('Undetermined', `Cannot read the ${what}.`, { text: 'Check again as a user who may read them' }),
     ),
   };
 }

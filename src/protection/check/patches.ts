@@ -76,7 +76,7 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
 
 async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   const { view, image, signal } = patching;
-  const byHand = `Update that container to the program in the image ${image}.`;
+  const byHand = `Update that container to the program version in the image ${image}. You have to do this by hand.`;
   const source = await sourceOf(patching, pod).catch(() => signal.throwIfAborted());
   if (source === undefined) return byHand;
   const isInjected = source.root === '' && view.spec.protection?.injectRestore === true;

@@ -232,7 +232,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
         {
           text: `${lead} let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}`,
         },
-        restartOne(evidence, 'Restart a pod to test that'),
+        restartOne(evidence, 'Restart a pod to test that streaming works'),
       ]
     : {
         text: `${lead} give each pod the restore container`,
