@@ -31,7 +31,7 @@ export interface Baseline extends History {
    * if it is not known.
    */
   readonly generation: Generation;
-  /** Wall time at which `endLsn` was last read as the furthest commit; 0 when that is not known. */
+  /** Wall time at which the operator last read the replicas and found no commit after `endLsn`; 0 when that is not known. */
   readonly readAtMs: number;
   /** The id of the last rescue. That rescue chose this history. */
   readonly rescue?: string | undefined;
@@ -52,8 +52,8 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * The LSN at which two histories diverged, the last time that a person's rescue kept one of them. That person has given up every other
-   * history that diverges at or before this LSN.
+   * Set when a person chooses between two histories in a rescue: the LSN at which the two diverged. Only the latest choice is stored. It
+   * gives up every other history that diverges at or before this LSN.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
@@ -120,13 +120,15 @@ export function followPageserver(
 }
 
 /**
- * How many bytes of known commits neither side of the baseline's conflict has; `ends` says where the sides end. Such commits were replaced
- * before the conflict began, and nobody has accepted their loss. A conflict clears `replacedBytes`, so only `replacedSpan` still shows them.
+ * How many bytes of known commits are in neither of the two conflicting histories, which end at `ends`. A compute replaced these commits
+ * before the conflict began, and nobody has accepted their loss. A conflict clears `replacedBytes`, so only `replacedSpan` still shows
+ * them.
  */
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
   const { fromLsn, untilLsn } = replacedSpan;
-  // If the replaced commits begin where the two sides diverge, one side may consist of those commits.
+  // If the replaced commits begin where the two histories diverge, one of the histories may still have them. Count only the commits after
+  // the end of both.
   const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
   return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }

@@ -94,8 +94,7 @@ export interface Fork {
 }
 
 /**
- * Where the log diverges from the history. Undefined unless both have the same beginning, and the log has committed
- * different WAL after it.
+ * Where the log diverges from the history. Undefined unless both begin at the same LSN, and the log's differing WAL is committed.
  */
 export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;

@@ -12,8 +12,8 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * A note from the moment at which the operator found that all replicas are behind the pageserver. The note is kept as long as the
-   * rescue plan for that loss is stored.
+   * What the operator knew when it found that all replicas are behind the pageserver. Kept as long as the rescue plan for that loss is
+   * stored.
    */
   readonly shortfall?: Shortfall | undefined;
   /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the baseline's history. */

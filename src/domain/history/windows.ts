@@ -51,8 +51,8 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that was unreachable may have commits of another history. The baseline's fingerprint does not reveal them if the replica ends
-  // before the fingerprint's range. So also hash the WAL just before that replica's own last commit.
+  // A replica that was unreachable may have commits of another history. The baseline's fingerprint does not reveal them if the replica's
+  // WAL ends before the fingerprinted range. So also hash the WAL just before that replica's own last commit.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),

@@ -50,9 +50,9 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // A replica may begin later than the baseline, or have an older generation than the baseline. Such a replica stays a witness as long as
-  // some other witness has neither flaw. Both flaws can be harmless. A replica that a compute has created again and filled reports a later
-  // start. And the newest configuration may just not have reached the replica yet.
+  // A witness whose WAL begins after the baseline's start, or whose generation is older than the baseline's, may be intact. A compute may
+  // have created it again and filled it, or the newest configuration may not have reached it yet. So mark these witnesses as hollow only if
+  // every witness differs from the baseline in one of the two ways.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
   // A majority once had the baseline's last commit. So if every possible majority includes a witness that lacks this commit, those

@@ -82,8 +82,8 @@ function conflictWithPageserver(
 }
 
 /**
- * The point at which the pageserver's history diverges from the baseline. This is for the case that the baseline has a commit, and the
- * pageserver has other WAL at that LSN. The exact point is unknown, so the result is the start of the term that wrote the commit.
+ * Estimates where the pageserver's history diverges from the baseline, if the pageserver has different WAL at the LSN of a known commit.
+ * The exact point is unknown, so the result is the start of the term that wrote the commit.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -170,8 +170,8 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits that the baseline's history has overruled, and that no person has given up yet. The baseline's history has
- * overruled them if it has a later term where the two diverge, or if its end would win an election against the log's end.
+ * Whether the log has commits of another history that loses against the baseline's, and no person has given them up yet. The log loses if
+ * the baseline has a later term where the two diverge, or if a replica with the baseline's WAL would win an election against it.
  */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   if (beginsLater(log, known) || beginsEarlier(log, known)) return false;
@@ -243,8 +243,8 @@ export function proposeHistory(
 }
 
 /**
- * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed must not get the made-up term. A compute of a
- * history that is given up may still be running, and a seed with that term would restart the compute's walproposer.
+ * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed with the made-up term would restart the
+ * walproposer of a compute that is still running on a history that was given up.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;

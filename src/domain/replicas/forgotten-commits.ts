@@ -26,8 +26,8 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // While the pageserver's position is unknown, use only the LSN that is stored already. A higher LSN would make the replicas hollow until
-  // a rescue, and no rescue can run without the pageserver's position.
+  // While the pageserver's position is unknown, do not raise the stored owed LSN. Raising it would make the replicas hollow until a rescue,
+  // and no rescue can run without the pageserver's position.
   const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -87,9 +87,9 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term before commits were lost, taken from the baseline. Undefined if the caller can use the terms that are stored for the
- * replicas. Those stored terms may be too high if a compute was waiting for the members to return: the compute may have been elected in a
- * new term before the operator read the members again.
+ * The last term before commits were lost, taken from the baseline if it has an owed LSN and a compute is streaming. That compute may have
+ * been elected as soon as the members returned, before the operator read them, so the terms stored for the replicas may be from after the
+ * loss. Otherwise undefined, and the caller uses the terms stored for the replicas.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

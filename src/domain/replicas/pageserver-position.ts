@@ -39,7 +39,7 @@ export function awaitsPageserver(
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 
-/** Marks a witness as hollow while it is unproven that the WAL which a compute has sent it continues the pageserver's WAL. */
+/** Marks a witness that a compute has refilled as hollow, until its new WAL is proven to continue the pageserver's WAL. */
 export function judgeByShortfall(
   ingested: Ingested | undefined,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
@@ -64,8 +64,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  // If few enough witnesses are behind the pageserver, they may merely lag, and stay witnesses. Hollow replicas are not added to this
-  // count. A hollow replica may have been part of the majority that committed the WAL, so the commit did not need the lagging witness.
+  // Witnesses that are behind the pageserver may merely lag, as long as the other members are a majority that could have committed the WAL
+  // without them. Hollow replicas count toward that majority, because they may have had the WAL before they lost it.
   if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;

@@ -79,8 +79,8 @@ export function planRefill(
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
-      // Raise the hollow replica to the highest term of all members, so that it cannot vote in an earlier term. In an earlier term the
-      // other members may still have lacked commits.
+      // Raise the hollow replica's term to the highest term of all members. That keeps it from voting in an older election, during which
+      // the other members may still have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }

@@ -7,8 +7,8 @@ import type { RecoveryMemory } from '../recovery/recovery-memory.ts';
 import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
- * The witnesses that commits cannot count on now. Either the witness has not caught up, or a compute streams to other members but not to
- * this witness. An example is a pod that has just returned, until the compute has resolved the pod's DNS name again.
+ * The witnesses that cannot acknowledge new commits now. Either the witness has not caught up, or a compute streams to other members but
+ * not to this witness. An example is a pod that has just returned, until the compute has resolved the pod's DNS name again.
  */
 export function findDetached(
   witnesses: readonly Witness[],

@@ -24,7 +24,7 @@ type Ids = readonly SafekeeperId[];
 export interface MemberFacts {
   /** The timeline's members; empty while they are not known. */
   readonly members: Ids;
-  /** The members when all of them last had the timeline. */
+  /** The list of members from the last time that every member had a replica. */
   readonly membersWhenWhole: Ids;
   /** Safekeepers that have had a replica, or may have had one, at any time since the timeline last had all its replicas. */
   readonly holders: Ids;
@@ -41,7 +41,7 @@ export interface MemberFacts {
    * does not mean that the timeline was deleted.
    */
   readonly needsSeeds: boolean;
-  /** The members whose replicas were hollow, and those whose replicas were damaged, when their state was last known. */
+  /** The members whose replica was hollow when its state was last known. `damaged` is the same for damaged replicas. */
   readonly hollow: Ids;
   readonly damaged: Ids;
   /** Members that were replaced, or are being replaced. */
@@ -215,7 +215,7 @@ function withOwed(known: KnownPosition, { state, status }: Replica, planned: Pla
   return hasWal(status) && flushLsn >= endLsn ? { ...known, lastLogTerm, flushLsn, commitLsn: owedLsn } : known;
 }
 
-/** The log that `force-donor` keeps. */
+/** The log of the donor that a person has chosen with `force-donor`. */
 export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }

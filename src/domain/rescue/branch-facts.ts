@@ -12,8 +12,8 @@ import type { BranchPoint } from '../history/ingested.ts';
 /** What is stored about the branches that were built on WAL which this timeline has given up. Later rescues do not reset these facts. */
 export interface BranchFacts {
   /**
-   * The LSN after which the timeline's WAL was given up. It is stored only until the pageserver has listed the timeline's branches, and
-   * those that begin after this LSN are in `lost` or `doubted`.
+   * The LSN after which the timeline's WAL was given up. Cleared once the operator has got the list of branches from the pageserver, and
+   * has added the branches that begin after this LSN to `lost` or `doubted`.
    */
   readonly cutLsn: Lsn | undefined;
   /**
@@ -77,7 +77,7 @@ export function withoutDoubts(facts: BranchFacts, ids: readonly TimelineId[]): B
   return { ...facts, doubted: new Map([...facts.doubted].filter(([id]) => !ids.includes(id))) };
 }
 
-/** Takes the branches that are listed as lost in this rescue off the list, for example because the compute has sent the lost WAL again. */
+/** Removes from `lost` the branches whose loss `rescue` caused, for example because the compute has sent the lost WAL again. */
 export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts {
   return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
 }
@@ -123,10 +123,10 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN at which a compute may have begun to overwrite WAL that is known to have existed up to `owedLsn`. This is the start of the first
- * term in `after` that is newer than the baseline `before` and begins before `owedLsn`. The compute of that term may have been elected on
- * outdated disks. Undefined unless the pageserver has restarted since `before` was read, because only a restarted pageserver would accept
- * the new WAL in place of the old.
+ * The LSN at which a compute that was elected on outdated disks may have begun to overwrite commits. The earlier baseline, `before`, says
+ * that WAL was committed up to `owedLsn`. If the new baseline, `after`, has new terms that begin below `owedLsn`, the result is the start
+ * of the first of them. Undefined unless the pageserver has restarted since `before` was read, because only a restarted pageserver would
+ * accept the new WAL in place of the old.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;

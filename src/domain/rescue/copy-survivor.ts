@@ -30,9 +30,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The furthest branch point that the survivor's WAL reaches, but that lies after both the pageserver's position and the survivor's commit
- * position. Such a branch point can exist because a safekeeper may forget its latest commit position in a restart. The pageserver reads
- * only committed WAL. So the branch would wait for its WAL for ever, unless a compute or the rescue raises the commit position again.
+ * The furthest branch point in WAL that the survivor has but does not know to be committed, and that the pageserver has not read. A
+ * safekeeper may forget its latest commit position in a restart, and the pageserver reads only committed WAL. So the branch would wait for
+ * its WAL for ever, unless a compute or the rescue raises the survivor's commit position again.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -137,7 +137,7 @@ function remove({ managed }: RescueInput, { id }: Replica): RescueStep {
   return managed.includes(id) ? { kind: 'Restart', id, seed: undefined } : { kind: 'MoveAway', id };
 }
 
-/** The plan's survivor, unless a comparison that had no result when the plan was made has since shown it to differ from the pageserver. */
+/** The plan's survivor; undefined if its WAL has turned out to differ from the pageserver's since the plan was made. */
 function survivorOf({ replicas }: RescueInput, { survivor }: SurvivorRescue): Replica | undefined {
   return replicas.find(({ id, status }) => id === survivor && (status === undefined || !differsFromPageserver(status)));
 }

@@ -97,7 +97,7 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     plan.refusal === undefined &&
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&
-    // Only a person may let the pageserver read WAL that is not proven to continue its own.
+    // Only a person may let the pageserver read a replica whose WAL is not proven to continue the pageserver's history.
     !(isUnproven(input, plan) && plan.lsn > plan.pageserverLsn) &&
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&

@@ -42,8 +42,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver has returned to the replaced history, a new compute may start on the disks that still have that history. The new
-  // compute's WAL can reach the pageserver's position too. Tell it from the replaced history by comparing it with the pageserver's WAL.
+  // After the pageserver has returned to the replaced history, yet another compute may start on the disks with that history, and write past
+  // the pageserver's position. Positions do not reveal that compute, so look for WAL that differs from the pageserver's.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -66,7 +66,8 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
   const bytesOf = (log: ReplicaStatus) => {
     const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
     const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
-    // A compute gets a new term after each fence, so its WAL may begin before its last term. Only the baseline can show where.
+    // A compute gets a new term after each fence, so it may have begun to write before `foreignTerm`. Only the baseline can show at which
+    // LSN it began.
     const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
     return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
   };

@@ -28,8 +28,8 @@ export interface Watch {
 const UNSEEN_MS_MAX = 3 * 60_000;
 
 /**
- * Whether the timeline was read while idle shortly before its loss was noticed, and the pageserver has neither
- * restarted nor seen later WAL since.
+ * Whether the operator saw the timeline idle shortly before it noticed the loss, and the pageserver has neither restarted nor received more
+ * WAL since.
  */
 export function wasAtRest(plan: RescuePlan, { lastRead, roundMs, pageserverStartedMs, wallTimeMs }: Watch): boolean {
   return (

@@ -34,8 +34,9 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 
 /**
  * Abandons the rescue instead of asking a person to move a replica away, if enough disks have returned intact for an ordinary recovery.
- * Those disks must have all WAL that the rescue would keep, including the WAL that it has found in remote storage. A rescue goes on if it
- * can no longer be cancelled, or if it has excluded a member, where only a seed can be created.
+ * Those disks must have all WAL that the rescue would keep, including the WAL that it has found in remote storage. The rescue is not
+ * abandoned if it can no longer be cancelled. Nor is it once it has excluded a member, because only a seed can be created over that
+ * member's tombstone.
  */
 export function yieldToQuorum({ input, rescue, present, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'MoveAway' || !mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return step;
@@ -73,8 +74,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // A compute may only have seemed to start on outdated replicas. The sign is that the pageserver advances, and so accepts that compute's
-  // WAL. But an advance is no such sign if the pageserver has merely read the WAL of the rescue's source replica.
+  // The plan may be wrong that the compute of `foreignTerm` started on outdated replicas. If the pageserver advances, it accepts that
+  // compute's WAL after all. An advance does not count if the pageserver has merely read the WAL of the rescue's source replica.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||

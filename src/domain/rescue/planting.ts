@@ -31,9 +31,9 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 /**
  * The next step that gives the members their seeds in the given order; undefined once all have one.
  *
- * There is one exception to the order. Say that a majority has replicas already, and the next pod to restart has all WAL up to the seeds'
- * position. Then members with neither a replica nor a seal go first. Otherwise the timeline would lose its majority during the restart,
- * and a compute could create an empty replica on such a member, and be elected without that WAL.
+ * Members with neither a replica nor a seal go first in one case: a majority has replicas already, and the next step would restart a pod
+ * that has all WAL up to the seeds' position. The timeline would lose its majority during that restart. A compute could then create an
+ * empty replica on a member that has none, and be elected without the restarting pod's WAL.
  */
 export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
   const { input, replicas, seed } = scene;

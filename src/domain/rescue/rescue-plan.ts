@@ -43,7 +43,9 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    * that the record ends after the end of the relay's WAL.
    */
   readonly isNextRecordCut?: boolean | undefined;
-  /** The membership configuration that a new replica needs. Undefined if the timeline has one, but it is not known. */
+  /**
+   * The membership configuration that a new replica needs. Undefined if the timeline has a configuration that the operator does not know.
+   */
   readonly membership: Membership | undefined;
   /**
    * The timeline's new members according to the storage controller. Set only if the controller has finished a migration, and `members`
@@ -103,7 +105,7 @@ export type RescueRefusal =
 export interface RescuePlan {
   /** The plan's id, which a decision has to name. It has 12 hex digits. */
   readonly id: string;
-  /** The replica that is copied. Without one the timeline goes on at the pageserver's position. */
+  /** The member whose replica is copied. Without a survivor, the timeline goes on at the pageserver's position. */
   readonly survivor: SafekeeperId | undefined;
   /** A replica that is not copied. The pageserver reads its WAL before the seeds are created. */
   readonly source: SafekeeperId | undefined;
@@ -310,7 +312,7 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
   return replacedBytes + (committedLsn > kept ? committedLsn - kept : 0n);
 }
 
-/** The member that looks for partial segments. */
+/** The member whose `restore` container searches remote storage for partial segments. */
 export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | undefined {
   return replicas.find((replica) => readers?.has(replica.id) === true && !isAbsent(replica))?.id;
 }
@@ -362,7 +364,7 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;
 }
 
-/** The members whose pod the plan restarts, to replace a seal or a replica, or to look for partial segments. */
+/** The members whose pod the rescue would restart, so that `restore` replaces a seal or a replica, or looks for partial segments. */
 export function restartsOf(
   input: RescueInput,
   { survivor, absent }: Pick<RescuePlan, 'survivor' | 'absent'>,

@@ -12,8 +12,8 @@ import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
 import { abandon, enter, retire } from './transitions.ts';
 
-// Chooses the next step of a rescue that was decided ("A rescue" in docs/internals/rescue.md). Each step follows from
-// what is observed now and from what the status has stored, so after a crash the next operator can go on.
+// Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step follows from what is observed now
+// and from what the status has stored, so after a crash the next operator can go on.
 
 /** The reasons for refusing a rescue that are permanent. The database can then go on only in a new branch. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);

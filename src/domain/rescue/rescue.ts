@@ -5,7 +5,7 @@ import { survivorDecision } from '../recovery/proposal.ts';
 import type { Term } from '../term.ts';
 import type { RescuePlan, RescueRefusal } from './rescue-plan.ts';
 
-// The state of a rescue that was decided. A rescue takes one of two *ways*: it copies a survivor, or it creates seeds at the pageserver's
+// The state of a rescue that has begun. A rescue takes one of two *ways*: it copies a survivor, or it creates seeds at the pageserver's
 // position. The comment on each phase says what the rescue had seen when it entered that phase. Disks and pageservers can fail afterwards,
 // so each step checks again what it relies on. transitions.ts has the moves between phases, and api/stored-rescue.ts says how the state is
 // stored in the status.
@@ -23,7 +23,7 @@ export type PageserverRescueIn<Phase extends PageserverPhase['phase']> = Extract
 
 type SeedPlan = Pick<RescuePlan, 'source' | 'deletes' | 'readsPartialSegments'>;
 
-/** What every rescue has: the fields of the decided plan that matter both with a survivor and with seeds. */
+/** The fields that every rescue has, whether it copies a survivor or creates seeds. Most come from the rescue's plan. */
 export interface CommonFacts extends Omit<RescuePlan, 'refusal' | 'survivor' | keyof SeedPlan> {
   /** Wall time at which the rescue began. */
   readonly startedMs: number;
@@ -66,7 +66,7 @@ export type SurvivorPhase =
 interface Quorum {
   /**
    * Whether a majority of the members has had the survivor's history at some time during the rescue. A compute may have made new commits on
-   * that majority. So if the quorum is lost again, a new decision is needed, because the first did not give up those commits.
+   * that majority. If the quorum is lost again, a new decision is needed, because nobody has agreed to give up those new commits.
    */
   readonly hadQuorum: boolean;
 }
@@ -125,7 +125,10 @@ export type PageserverPhase =
    * the same position.
    */
   | ({ readonly phase: 'Appending' } & Replay & OwnRecord)
-  /** A majority of the members had seeds, and one of those replicas reached the pageserver's position. The new baseline begins at `lsn`. */
+  /**
+   * The rescue has succeeded. When it ended, a majority of the members had seeds, and one of them reached the pageserver's position. The
+   * new baseline begins at `lsn`.
+   */
   | ({ readonly phase: 'Done' } & Replay & OwnRecord)
   | (Ended & Replay & OwnRecord);
 
@@ -209,8 +212,8 @@ export function acceptanceOf(rescue: Rescue): string {
 }
 
 /**
- * Whether `restore` may replace replicas in the rescue's current phase. In later phases a compute may have written new commits, so
- * replacing a replica then needs a new decision.
+ * Whether `restore` may replace replicas in the rescue's current phase. After `Copying` or `Seeding`, a compute may have written new
+ * commits, so replacing a replica then needs a new decision.
  */
 export function replacesReplicas({ phase }: Rescue): boolean {
   return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);

@@ -8,7 +8,7 @@ import { hasGoneOn } from './seed.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { PageserverRescueIn, Rescue, SurvivorRescueIn } from './rescue.ts';
 
-/** The baseline that replaces the stored one when the rescue enters its phase. Undefined if the stored one stays. */
+/** The new baseline to store when the rescue enters `rescue.phase`. Undefined if that phase does not change the baseline. */
 export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | undefined {
   if (rescue.phase === 'Copying') return baselineOfSurvivor(input, rescue);
   return rescue.way === 'Pageserver' && rescue.phase === 'Done' ? baselineOfSeeds(input, rescue) : undefined;
@@ -27,8 +27,8 @@ function baselineOfSurvivor(
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
   // The survivor's own commit position may be too low after a restart, so also use the baseline's end and the rescue's `committedLsn`.
-  // If a compute has replaced known WAL, `committedLsn` may belong to the replaced history. Use it all the same: a replica that merely lags
-  // may then be copied again needlessly, but otherwise the survivor could stay the only replica with the last commits.
+  // Use `committedLsn` even if it belongs to a history that a compute has replaced. At worst, a replica that merely lags is copied again.
+  // Without `committedLsn`, the survivor could stay the only replica with the last commits.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);

@@ -262,7 +262,7 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
   const isIntact = input.replicas.some(({ id, state }) => id === source?.id && state !== 'Damaged');
   if (
     source?.status.flushLsn === rescue.keepLsn &&
-    // A copy would bring the source's membership configuration with it, which may be from before a migration.
+    // Do not copy a source with an outdated generation: the copies would get its list of members, which may be from before a migration.
     source.status.membership.generation >= scene.seed.membership.generation &&
     isIntact &&
     mayCopy &&

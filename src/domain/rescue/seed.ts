@@ -36,7 +36,7 @@ export interface Seed {
   readonly membership: Membership;
   /** The major version of Postgres. */
   readonly pgVersion: number;
-  /** Members that a person has given up. */
+  /** Members that the person's decision has declared gone. */
   readonly gone: readonly SafekeeperId[];
 }
 

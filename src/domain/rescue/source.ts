@@ -49,13 +49,13 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // If remote storage has later WAL than the replica, use remote storage instead, because the replica may end in WAL that a later term has
-  // replaced. Reading remote storage needs a seed on one member. If every member is ahead of the pageserver, that seed would cut off WAL,
-  // so in that case the pageserver reads the replica first.
+  // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
+  // term has replaced. There is one exception. If every member is ahead of the pageserver, the pageserver reads the replica first. Reading
+  // remote storage needs a seed on one member, and the seed would cut off that member's unread WAL.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
   // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
-  // only a rescue with seeds can tell that compute from a new one. That chance is gone once another compute has replaced known WAL.
+  // only a rescue with seeds can tell that compute from a new one. This does not apply once another compute has replaced known WAL.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   // Do not prefer seeds if a damaged replica has more WAL than `best`. Seeds would cut off that WAL, so the plan would be refused. The
   // database could then go on only in a new branch at the pageserver's position, and would lose the later commits that `best` has.
@@ -71,12 +71,11 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * Chooses a damaged replica as the source, to save the end of the replica's WAL. The pageserver has not read that end if no compute has
- * marked it as committed. Clients may still have been told of commits there, so no seed may cut it off.
+ * Chooses a damaged replica as the source, to save the WAL after the replica's commit position. The pageserver has not read that WAL,
+ * because no compute has marked it as committed. It may still contain commits that were confirmed to clients, so no seed may cut it off.
  *
  * A damaged replica is never copied, but the pageserver can read from it safely, because the pageserver checks each record's checksum.
- * Returns undefined if the pageserver has not read all that the replica offers it, which is the WAL up to the replica's commit position.
- * The damage may then be what has stopped the pageserver.
+ * Returns undefined if the pageserver is behind the replica's commit position, because the damage may be what has stopped the pageserver.
  */
 function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
@@ -158,9 +157,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 }
 
 /**
- * Whether this replica may have lagged behind the lost replicas without the operator noticing. Normally the pageserver would be ahead of a
- * lagging replica. But a pageserver that has restarted since the last commit it read may have lost the later WAL. False if the replica's
- * `backup_lsn` shows no upload, because no later WAL is then expected in remote storage.
+ * Whether this replica may have lagged behind the lost replicas without the operator noticing. Normally the pageserver reveals a lag by
+ * being ahead of the replica. But if the pageserver has restarted since its last commit, it may have lost the WAL by which it was ahead.
+ * False if the replica's `backup_lsn` shows no upload, because remote storage is then not expected to have more WAL than the replica.
  */
 function mayLagUnseen({ lastCommit, baseline }: SourceInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;

@@ -68,8 +68,8 @@ export type RescueStep =
       readonly seedsOn?: readonly SafekeeperId[];
     }
   /**
-   * The plan has promised to look for partial segments, and this member cannot do that. A person has to agree to go on
-   * without them.
+   * The plan includes a search for partial segments in remote storage, but this member cannot search there. A person has to agree to go on
+   * without the partial segments.
    */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
   /** A person has to move the replica's directory away, because the operator cannot restart this safekeeper with `restore` to do that. */
@@ -86,7 +86,7 @@ export type RescueStep =
   /**
    * Sets a seed's term history to the single term `writer`, the compute's term, and sets the seed's current term to `vote`.
    * `ResetGeneration` also resets the temporary generation with which the seed was created despite a tombstone. All changes are made in one
-   * request. Between two requests the seed could vote for a compute, and that vote would still count after the second request.
+   * request. With two requests, the seed could vote for a compute while only half changed, and that vote would still count afterwards.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

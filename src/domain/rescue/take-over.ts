@@ -65,8 +65,9 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence, so that a newly started compute has time to be elected first. A compute that is elected after the fence cannot be told
- * from the compute from before the loss. A person would then have to decide whether the lost branches are still lost.
+ * Delays the fence if the plan lists lost branches, so that a newly started compute has time to be elected first. If a new compute is
+ * elected after the fence, it looks like the old compute that has the branches' WAL. A person then has to decide whether the branches are
+ * still lost.
  *
  * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds, so no compute
  * can be elected until the last seed exists.
@@ -139,8 +140,8 @@ function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: read
 }
 
 /**
- * Ends the phase `Resuming`, but only once a new compute would be able to start. That the old compute is still running does not prove this.
- * One of the following must hold:
+ * Ends the phase `Resuming`, but only once a new compute would be able to start, even if the old compute is still running. One of the
+ * following must hold:
  * - A compute has written WAL to the seeds. If a shard was ahead of the seeds, all shards must also have passed that shard's position.
  * - All shards are at the same position, and Postgres can start there.
  */
@@ -231,9 +232,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...realTermsOf(input.baseline),
   ];
-  // Never enter the term of a compute that started on outdated replicas in the seeds' term history. That compute can win an election in
-  // that term on the old replicas. The term would then make the compute assume that the seeds continue its own WAL, so the compute would
-  // send the seeds WAL of the wrong history.
+  // Never enter `foreignTerm` in the seeds' term history. Its compute started on outdated replicas, and can win an election on them. If
+  // that compute found its own term on the seeds, it would assume that they continue its WAL, and send them WAL of the wrong history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
