@@ -215,7 +215,7 @@ function withOwed(known: KnownPosition, { state, status }: Replica, planned: Pla
   return hasWal(status) && flushLsn >= endLsn ? { ...known, lastLogTerm, flushLsn, commitLsn: owedLsn } : known;
 }
 
-/** The log of the donor that a person has chosen with `force-donor`. */
+/** If a person has allowed a copy with `force-donor`, the log from which the timeline goes on: `latestOf` picks it among the witnesses. */
 export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }
