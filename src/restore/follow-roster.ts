@@ -62,7 +62,7 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
   const options = {
     ...given,
     ledger: new MountedLedger(given.readLedger, given.address.namespace, (configMap) =>
-      log.warn({ configMap }, 'a page of the ledger is damaged, so restore uses only the other pages'),
+      log.warn({ configMap }, 'a ConfigMap of the ledger is damaged, so restore uses only the other ConfigMaps'),
     ),
     // A disk that has timelines never falls back to DNS names: it can start without peers, and DNS may not know a peer that is
     // not ready yet.

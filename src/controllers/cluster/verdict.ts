@@ -182,7 +182,7 @@ function judgeRedundant(
       ready: { status: 'Unknown', reason: 'Observing' },
       reconciling: 'Observing',
       stalled: undefined,
-      message: `Reading ${counts.total - counts.redundant} of ${counts.total} timelines, which are new or whose safekeepers have started.`,
+      message: `Reading ${counts.total - counts.redundant} of ${counts.total} timelines, because they are new or their safekeepers have just started.`,
     };
   }
   if (detached.length > 0) {
