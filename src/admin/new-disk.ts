@@ -111,7 +111,7 @@ function alternativeTo(
     return `. If the safekeeper never returns, give up the commits that only its disk has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
   if (reason !== 'MajorityOnOneNode' && reason !== 'MajorityInOneZone') return '';
   const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
-  return `, or accept that with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
+  return `, or accept that risk with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
 }
 
 /** Returns the step at which it has stopped. */

@@ -159,7 +159,7 @@ async function decide(
     say([
       order === 'Begin'
         ? `Keep computes and pageservers running. After the rescue of ${count}, a lost disk that turns up cannot be used again.`
-        : `This gives up ${count}. Nothing is deleted, but safekeepers may then be stopped without regard to a retired timeline.`,
+        : `This gives up ${count}. Nothing is deleted, but a retired timeline no longer keeps a safekeeper from being stopped.`,
     ]);
     if (!yes) await confirm(console, 'the word', order === 'Begin' ? 'rescue' : 'retire');
   }

@@ -119,7 +119,7 @@ function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPar
     waitsFor !== undefined &&
       'only if the ancestor timeline gets its WAL up to the branch point back; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
-      'if there is no later WAL, the rescue writes an empty WAL record, which Postgres needs to start; an old compute that reconnects after that cannot continue',
+      'if the rescue finds no more WAL, it writes an empty WAL record, which Postgres needs to start; a compute from before the loss then cannot continue',
   ];
 }
 
@@ -164,7 +164,7 @@ function whatIsUnknown(entry: RescueEntry) {
       "whether remote storage has more of the survivor's last segment",
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
-      `what partial segments in remote storage have: ${MENTIONS.inspectRemoteStorage} shows that`,
+      `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
     walLostBytes > 0 &&
       (entry.restarts ?? []).length > 0 &&
       'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods',
