@@ -24,7 +24,7 @@ export interface Census {
    */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
-  /** Those of the timelines in `undecidedCount` that have two committed histories. */
+  /** How many of the timelines in `undecidedCount` have two conflicting histories of committed WAL. */
   readonly conflictCount: number;
   /**
    * Whether the command `rescue` could start the rescue of at least one timeline now. That command sees only timelines that have a

@@ -20,7 +20,7 @@ export function withLastPlaces(
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
     // Do not name a pod that already appears in another safekeeper's entry, because commands find a safekeeper by the name of its pod.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
-    // Match by pod name, because a `restore` without a roster does not report its id.
+    // Look for a running `restore` by the pod's name, because `restore` does not report the safekeeper's id until it has a roster.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);
     return {
       ...entry,

@@ -37,7 +37,7 @@ interface Open {
  */
 const WRITE_PAUSE_MS = 20_000;
 const SHARD_PAUSE_MS = 1_500;
-/** How often an unchanged ledger is checked for something to write. That check sends no request. */
+/** How often the operator looks for new changes while a ledger has nothing to write. That check sends no request. */
 const IDLE_PAUSE_MS = 5_000;
 const CHECK_INTERVAL_MS = 60_000;
 const LAG_MS_MAX = 60_000;
@@ -120,9 +120,9 @@ export class Ledgers {
   }
 
   /**
-   * Whether to try again after the API server has forbidden reading a ledger that, according to the cluster's status, exists. The
-   * permission may be missing only briefly, for example while roles are replaced. If the operator went on without reading the ledger, its
-   * first write would destroy the stored entries.
+   * Whether to retry after the API server has forbidden reading the ledger. The operator retries only if the cluster's status shows that a
+   * ledger exists. The permission may be missing only briefly, for example while roles are replaced. If the operator went on without
+   * reading the ledger, its first write would destroy the stored entries.
    */
   private awaitsPermission(cluster: SafekeeperCluster): boolean {
     const nowMs = this.options.clock.monotonicMs();

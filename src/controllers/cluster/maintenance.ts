@@ -60,7 +60,8 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  // A safekeeper that was declared gone may have returned. While it is merely being restarted, no other pod may be stopped.
+  // A safekeeper that was declared gone may have returned, and be down now only for a restart. Do not list it as gone then, because no
+  // other pod may be stopped during that restart.
   const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
   const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);

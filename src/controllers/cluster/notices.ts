@@ -13,7 +13,7 @@ import { sentence } from '../../base/text.ts';
 import type { Alarm } from '../../domain/advice.ts';
 import { NOTICE_STEPS } from '../../domain/next-steps/notice-steps.ts';
 
-/** Problems that are each reported in a condition of their own in the cluster's status, with the reason as the condition's type. */
+/** The reasons of problems that get their own condition in the cluster's status. The reason is also the condition's type. */
 export const NOTICE_REASONS = [
   'AnotherOperator',
   'DefinitionsOutdated',
@@ -74,7 +74,7 @@ export class Notices {
   }
 }
 
-/** Problems that would otherwise only be noticed when a disk is lost. */
+/** Finds the cluster's hidden problems, such as an unreachable pageserver, which people would otherwise notice only when a disk is lost. */
 export function noticesOf(
   cluster: ClusterRuntime,
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,

@@ -68,8 +68,8 @@ export class ClusterReconciler {
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * For each cluster, the last scan after which recreated replicas were searched for. That need not be the previous scan: a reconcile can
-   * fail between its scan and the search, for example on a conflict when it writes the status.
+   * For each cluster, the scan at which the operator last looked for replicas that a compute has created again. That scan can be older than
+   * the previous one, because a reconcile can fail after its scan but before it looks, for example on a conflict when it writes the status.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -350,7 +350,7 @@ export class ClusterReconciler {
     }
   }
 
-  /** Enqueues the cluster's objects. */
+  /** Enqueues the cluster's SafekeeperTimelines. */
   private wake(key: ObjectKey, priority: Priority): void {
     for (const object of this.options.objects.byIndex('cluster', key))
       this.options.enqueueTimeline(timelineKeyOf(object), priority);

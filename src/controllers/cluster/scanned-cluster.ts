@@ -65,8 +65,8 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
 }
 
 /**
- * Whether `restore` is running in the pod. Looking at the safekeeper `id` is not enough, so the pod is also looked up by name. If a new pod
- * has a different address than the old pod, the scan does not know yet which safekeeper the new pod belongs to.
+ * Whether `restore` is running in the pod. The pod is looked up both by its safekeeper's `id` and by its name. The name is needed for a new
+ * pod with a new address, because the scan does not know yet which safekeeper that pod belongs to.
  */
 function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: number | undefined): boolean {
   const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;

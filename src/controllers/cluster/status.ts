@@ -96,8 +96,9 @@ export function buildProblemStatus(
   const verdict = reason === 'InternalError' ? internalError(message) : needsYou(reason, message);
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
-  // Keep the safekeepers, because their pods may be gone by the time a person has solved the problem, and the safekeepers could then not be
-  // found again. If the spec has changed since they were found, their addresses and states no longer hold, so `safekeepers` is left out.
+  // Keep the known safekeepers in the status. Their pods may be gone by the time a person has solved the problem, and no search would find
+  // them then. If the spec has changed, their addresses and states no longer hold, so they are stored without these in
+  // `internal.foundBefore`.
   const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
   const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {

@@ -31,7 +31,7 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
   );
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
-  // These problems are reported first: while they last nothing is known for sure, and no rescue runs.
+  // These problems take precedence over a lost quorum. While they last, the timelines' states are uncertain, and no rescue runs.
   const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
   const retired = retiredCount === 0 ? '' : ` Not counted: ${countOf(retiredCount, 'retired timeline')}.`;
   if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
@@ -330,7 +330,7 @@ function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, 
   const notReady = reasons('ready');
   const ready: Reason = notReady.includes('ReplicaLost') ? 'ReplicaLost' : (notReady[0] ?? 'ReplicaLost');
   const [stalled] = reasons('stalled');
-  // Whether all remaining timelines need a person.
+  // Whether every degraded timeline waits for a person to act.
   const isStuck = counts.blocked >= counts.degraded;
   const troubled = [...tally(counts.blocked, 'blocked'), ...tally(counts.recovering, 'being restored')].join(', and ');
   const detail = troubled === '' ? figures : `${troubled}. ${figures}`;
@@ -346,7 +346,7 @@ function tally(count: number, state: string): string[] {
   return count === 0 ? [] : [`${count} ${count === 1 ? 'timeline is' : 'timelines are'} ${state}`];
 }
 
-/** Of several reasons to wait, the one to show. */
+/** Picks the reason to show in the cluster's status when its timelines wait for different reasons. */
 function waitReason(reasons: readonly Reason[]): Reason {
   return reasons.includes('GracePeriod') ? 'GracePeriod' : (reasons[0] ?? 'Observing');
 }

@@ -36,14 +36,14 @@ export interface MigrationsOptions {
 /** Failed requests for one timeline since the last success. */
 export interface FailedMigration extends Pick<Migration, 'kind'> {
   readonly count: number;
-  /** Monotonic time in ms. */
+  /** Monotonic time in ms from which the request may be repeated. */
   readonly againMs: number;
   readonly problem: string;
 }
 
 /** The storage controller is unreachable. */
 export interface Outage {
-  /** Monotonic time in ms. */
+  /** Monotonic time in ms since when the storage controller has been unreachable. */
   readonly sinceMs: number;
   readonly problem: string;
 }

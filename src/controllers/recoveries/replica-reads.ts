@@ -40,8 +40,8 @@ export async function readAll(
 }
 
 /**
- * Checks that the address still belongs to this safekeeper. Another pod may have got it since the last scan, and its
- * positions would be stored for the wrong safekeeper.
+ * Checks that the address still belongs to this safekeeper. Another safekeeper's pod may have got the address since the last scan. Without
+ * this check, that pod's WAL positions would be stored for the wrong safekeeper.
  */
 async function identityProblem(
   { cluster }: Observer,

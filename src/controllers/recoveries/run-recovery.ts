@@ -59,7 +59,7 @@ export interface RecoveryProgress {
  * After the API server has shown that the SafekeeperTimeline and SafekeeperCluster allow a recovery, it is not asked again for this long.
  */
 const CURRENT_MS = 1_000;
-/** If the recipient's last read is older than this when the pull can start, it is read again. */
+/** The recipient's replica is read again right before the pull if its last read is older than this. */
 const RECIPIENT_AGE_MAX_MS = 20;
 /** The most pulls in one attempt of a recovery. A pull is repeated if the donor's term changes during it. */
 const COPIES_MAX = 3;
@@ -148,8 +148,8 @@ async function hasDonorTermChanged(
 
 /**
  * Adds a short cache to `objection`, the function that asks the API server whether the SafekeeperCluster and the SafekeeperTimeline still
- * allow the recovery. Only the answer "allowed" is cached. A recovery can so ask the API server while it is still queued for its pull.
- * Asking at the front of the queue would delay the recoveries that come next.
+ * allow the recovery. Only the answer "allowed" is cached. The cache lets a recovery ask in advance, while it is queued for its pull.
+ * Asking only at the front of the queue would delay the recoveries that come next.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],

@@ -10,9 +10,9 @@ const REFRESHES_PER_SECOND = 20;
 const READING_MAX = 8;
 
 /**
- * Holds the timelines without a compute that wait for their recovery after very many replicas were lost at once, by `tenant/timeline`.
- * These timelines are rarely read while they wait, because the scans already show whether their replicas are still missing. A timeline is
- * read again when its recovery can begin.
+ * The timelines that wait for their recovery after very many replicas were lost at once, by `tenant/timeline`. Only timelines without a
+ * compute wait here. They are rarely read while they wait, because the scans already show whether their replicas are still missing. A
+ * timeline is read again when its recovery can begin.
  */
 export class Backlog {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Two kinds of reads share the budget `REFRESHES_PER_SECOND`: reads that begin a recovery, and reads that only keep a waiting
-    // timeline's state current. Subtract the first kind, so that the second kind stops while recoveries follow each other quickly.
+    // Reads that begin a recovery also count against `REFRESHES_PER_SECOND`. So while recoveries follow each other quickly, no waiting
+    // timeline is read just to keep its state current.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -5,8 +5,9 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because each computation may visit all lost replicas. A result stays valid for one change
- * of the `TimelineTable` per this many lost replicas: about 10 changes with 1,000 lost replicas. Every scan also causes a new computation.
+ * Limits how often the storm brake is computed, because each computation may visit all lost replicas. The more replicas are lost, the
+ * longer a result is reused: with 1,000 lost replicas, for about 1,000 / 100 = 10 changes of the `TimelineTable`. Every scan also causes a
+ * new computation.
  */
 const LOSSES_PER_CHANGE = 100;
 

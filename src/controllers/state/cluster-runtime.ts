@@ -185,7 +185,7 @@ export class ClusterRuntime {
     return this.timelines.inventory;
   }
 
-  /** The safekeepers that should respond. */
+  /** The safekeepers that should respond: all except those that are unreachable because they were replaced. */
   get expected(): SafekeeperView[] {
     return [...this.inventory.views.values()].filter((view) => !isGoneForGood(this.spec, view));
   }

@@ -14,7 +14,10 @@ export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
   private refusalOfAll: Blocker | undefined = UNREAD;
 
-  /** What will happen to the safekeeper's bad replicas. For a safekeeper without a pod, no obstacle is known yet. */
+  /**
+   * What will happen to the safekeeper's bad replicas. If the safekeeper has no pod, the result lists no obstacles to a repair, because
+   * none are known yet.
+   */
   of(id: SafekeeperId): RepairOutlook {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }

@@ -54,8 +54,8 @@ const CHECKS_MAX = 64;
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * The time for reading every timeline once (a *round*) is the number of timelines times this many ms. With 10,000 timelines a round takes
- * an hour, which is the default of `verifyInterval`.
+ * Each timeline adds this many ms to the time in which all timelines are read once (a *round*). With 10,000 timelines a round takes an
+ * hour, which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /**
@@ -64,7 +64,8 @@ const INTERVAL_MS_EACH = 360;
  */
 const SCREENS_PER_ROUND = 12;
 /**
- * A timeline's WAL files are checked once for every this many reads of its status, because checking files is more work for a safekeeper.
+ * The interval between checks of a timeline's WAL files, as a multiple of the interval between reads of its status. Files are checked less
+ * often because that is more work for a safekeeper.
  */
 export const FILE_INTERVALS = 6;
 /** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */

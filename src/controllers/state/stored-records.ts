@@ -28,8 +28,8 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * The most healthy timelines that the cluster's status stores without need. There is no need to store a healthy timeline if a restarted
- * operator can work out the timeline's members by itself.
+ * A restarted operator can work out the members of some healthy timelines by itself, so storing those timelines is optional. The cluster's
+ * status stores at most this many of them.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 

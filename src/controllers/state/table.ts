@@ -33,7 +33,7 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
-  /** Safekeepers that have lost a replica since the last time when no replica was missing in the cluster. */
+  /** Safekeepers that have lost a replica since the cluster last had all its replicas. */
   private readonly losers = new Set<SafekeeperId>();
   private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
   /** Timelines that have changed since the ledger last collected the changes. */
@@ -273,7 +273,7 @@ export class TimelineTable {
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // Do not wait for a safekeeper that was replaced in this timeline, because it may never respond again.
+    // Forget the timeline even if a replaced member may still have a replica, because that safekeeper may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }

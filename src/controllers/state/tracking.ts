@@ -46,7 +46,7 @@ interface KnownPlacement {
  */
 export class Tracking {
   memory = EMPTY_MEMORY;
-  /** Monotonic time in ms at which the last reads had ended. */
+  /** Monotonic time in ms at which the operator last finished reading the timeline's replicas. */
   readUntilMs = 0;
   readonly disks: KnownDisks;
   /**
@@ -78,7 +78,10 @@ export class Tracking {
    * membership configuration.
    */
   placement: KnownPlacement | undefined;
-  /** Caches the results of `withPageserverCommits`, because each costs dozens of requests. */
+  /**
+   * Caches the comparisons of the replicas' last commits with the pageserver's (`withPageserverCommits`), because each costs dozens of
+   * requests.
+   */
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
@@ -189,10 +192,7 @@ export class Tracking {
  * problem are counted and reported, but have to wait until the work on another timeline ends.
  */
 const COUNT_MAX = 25_000;
-/**
- * If more timelines than this have a problem, the cluster reports one *mass loss*, because nobody would read a report
- * on each.
- */
+/** If more timelines than this have a problem, they are reported together as one *mass loss*. Nobody would read so many single reports. */
 const ITEMIZED_COUNT_MAX = 100;
 
 /** The `Tracking` of each timeline that is being worked on. A healthy timeline has one only during its reconcile. */
@@ -209,7 +209,7 @@ export class Trackings {
   }
 
   /**
-   * Whether the operator works on more than half as many timelines as it can (`COUNT_MAX`). The remaining capacity is then reserved for
+   * Whether the number of timelines being worked on is above half of the limit `COUNT_MAX`. The remaining capacity is then reserved for
    * timelines that need attention, and is not used just to keep a status up to date.
    */
   get isCrowded(): boolean {

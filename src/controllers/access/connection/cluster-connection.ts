@@ -182,8 +182,8 @@ export class ClusterConnection implements AsyncDisposable {
 
 const PROBE_CONNECTIONS = 8;
 /**
- * The most connections to the storage controller. That is more than the number of concurrent migrations, each of which
- * may hold a connection for a minute.
+ * The limit on connections to the storage controller. It is higher than the number of concurrent migrations, because each migration may
+ * occupy a connection for a minute.
  */
 const CONTROLLER_CONNECTIONS = 12;
 
@@ -195,7 +195,7 @@ function referenceKey({ tokenSecretRef, tls, storageController, pageservers }: C
   return JSON.stringify([tokenSecretRef, tls, storageController?.tokenSecretRef, pageservers?.tokenSecretRef]);
 }
 
-/** A key of all settings whose change requires new connections. */
+/** Combines the settings that connections depend on into one string. When the string changes, new connections must be opened. */
 function poolKey({ settings, credentials }: Applied): string {
   return JSON.stringify([credentials.tls, settings.tls?.serverName, settings.recovery.maxPerRecipient]);
 }

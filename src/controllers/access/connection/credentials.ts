@@ -7,7 +7,7 @@ import { isApiError } from '../../../kube/api-error.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import { CONFIG_MAPS, SECRETS } from '../../../kube/core-objects.ts';
 
-/** The fields of a cluster's spec about credentials. */
+/** The fields of a cluster's spec that refer to credentials. */
 export type CredentialSettings = Pick<ClusterSpec, 'tokenSecretRef' | 'tls' | 'storageController' | 'pageservers'>;
 
 /** Tokens and TLS material. Never log or show them. */

@@ -20,7 +20,7 @@ export interface SafekeeperHandle extends SafekeeperAccess {
    * unable to reach `peerUrl`.
    */
   readonly peerClient: SafekeeperClient | undefined;
-  /** A quick check whether anything responds at `url`. It is used for safekeepers that should be unreachable. */
+  /** A quick check whether anything responds at `url`. It is used to make sure that a replaced safekeeper no longer runs. */
   readonly presence: SharedReading<Presence>;
   /** Free space on the safekeeper's disk. */
   readonly space: DiskSpace;

@@ -39,10 +39,7 @@ export class PodSearch {
   private readonly directory: PodDirectory;
   /** The last list of pods; undefined before the first. */
   pods: readonly SafekeeperPod[] | undefined;
-  /**
-   * Set if the last search could not list the pods, for a reason that a person has to solve. That search used the
-   * previous list.
-   */
+  /** Why the last search could not list the pods, if a person has to solve the problem. The search then used the previous list of pods. */
   problem: string | undefined;
 
   constructor(settings: PodDiscovery, known: ReadonlyMap<SafekeeperId, Place | undefined>, options: PodSearchOptions) {

@@ -64,7 +64,7 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/** What the operator saw the last time that it found more pods than it knew safekeepers. */
+/** Describes the latest search in which the pods outnumbered the known safekeepers. */
 interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never responded. */
@@ -234,8 +234,8 @@ export class PodDirectory {
     // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. With a different id, that pod
     // runs another safekeeper. With the same id, `refresh` already reports the conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // A pod without a known id may have the safekeeper's last address. Assume that this pod is still the safekeeper's, unless the UID of
-    // the safekeeper's last pod is known.
+    // A pod that has not reported an id now has the safekeeper's old address. If the UID of the safekeeper's old pod is unknown, assume
+    // that this is the old pod, and that the previous process may still run in it.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

@@ -75,7 +75,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** The ids that a scan got at an address where it expected another safekeeper. Each id maps to that address. */
+  /** The safekeepers that responded at another safekeeper's address, each with that address. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -190,7 +190,7 @@ export function compareScans(
   return { changed, restarted };
 }
 
-/** A safekeeper that just became unreachable is probably restarting, so it is asked again soon. */
+/** How soon a safekeeper that has just become unreachable is scanned again. The delay is short, because it is probably restarting. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
 /** How often an unreachable safekeeper is scanned. Timelines may be waiting for the safekeeper, and only a scan notices that it is back. */

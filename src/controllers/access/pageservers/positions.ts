@@ -16,7 +16,7 @@ export interface PositionsOptions {
   readonly onMoved: (key: string, position: Ingested) => void;
   /** The LSN up to which intact replicas have committed WAL that the pageserver could read. */
   readonly offeredLsn?: (key: string) => Lsn | undefined;
-  /** Whether the previous operator process reported a pageserver that reads no WAL. */
+  /** Whether the previous operator process reported that a pageserver had stopped reading WAL. */
   readonly wasStuck?: boolean;
   /** Called when a tenant was read for the first time. */
   readonly onFound: (tenant: TenantId) => void;
@@ -73,8 +73,8 @@ const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
 /**
- * A reading counts as recent for this long. That is longer than a reconcile waits for an unreachable member, so a
- * reading does not expire during that wait.
+ * A pageserver's response counts as recent for this long. That is longer than a reconcile waits for an unreachable safekeeper, so the
+ * response does not expire during that wait.
  */
 const RECENT_MS = 20_000;
 /**
@@ -303,8 +303,7 @@ export class Positions {
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
     if (typeof found === 'string') {
-      // Use the time at which the request failed, not at which it began. Otherwise a request that has timed out would
-      // already be too old to count as a recent reading.
+      // Date the failure from the end of the request, not from its start. Otherwise a timeout would be out of date as soon as it is stored.
       const failed = {
         readAtMs: clock.monotonicMs(),
         timelines: before?.timelines ?? new Map(),

@@ -18,8 +18,8 @@ export interface UploadsOptions {
 }
 
 /**
- * A rescue forces an upload by giving the tenant a short `checkpoint_timeout`. That setting stays for this long after the rescue's last
- * request. A pageserver checks the timeout once in each `compaction_period`, whose default is shorter, so the upload has begun by then.
+ * How long a tenant keeps the short `checkpoint_timeout` after a rescue last asked for an upload. This is longer than the default
+ * `compaction_period`. A pageserver checks the timeout once in each such period, so the upload begins before the setting is put back.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -138,8 +138,8 @@ export class Uploads {
   }
 
   /**
-   * Whether some of the timelines that `fits` selects have WAL that is not uploaded, and all such WAL consists of
-   * records that change no data.
+   * Looks at the WAL that the pageserver has not uploaded, in the timelines that `fits` selects. True if there is such WAL, and none of its
+   * records changes data.
    */
   private async areEmpty(
     tenant: TenantId,
@@ -147,8 +147,8 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Return false for a sharded tenant, because it does not have this problem: a shard's uploaded position advances even over WAL records
-    // that change no data.
+    // Return false for a sharded tenant. WAL records that change no data need no special handling there, because a shard's uploaded
+    // position advances past them.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))

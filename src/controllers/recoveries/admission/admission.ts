@@ -7,8 +7,8 @@ import { type Running, Turns } from './turns.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
 /**
- * The facts that decide the order of recoveries. Recoveries that commits wait for come first, then those with the fewest `presentReplicas`,
- * then those with a connected compute. Otherwise the order is that of arrival.
+ * The facts that decide the order of recoveries. Timelines whose commits are blocked until the recovery come first, then those with the
+ * fewest `presentReplicas`, then those with a connected compute. Ties are decided by the order of arrival.
  */
 export interface Exposure {
   /**
@@ -60,15 +60,15 @@ export const PULL_TIMEOUT_MS = 1_000;
 
 /** Limits on how many recoveries may prepare their pull at once, for example by checking disks and raising the fence. */
 interface LookaheadLimits {
-  /** The number of recoveries under way may be at most this factor times the number of pulls that may run at once. */
+  /** How many recoveries may be under way, as a multiple of the limit on concurrent pulls. */
   readonly factorMax: number;
   /** A further recovery begins only if its pull can be expected to start within this time. */
   readonly waitMs: number;
 }
 
 /**
- * More recoveries are prepared at once than may pull at once. The preparation (checking disks, fencing, reading statuses and comparing WAL)
- * takes longer than a small pull, so otherwise fewer pulls would run than the limits allow.
+ * Lets more recoveries prepare at once than may pull at once, so that one is ready whenever a pull ends. That is needed because the
+ * preparation (checking disks, fencing, reading statuses and comparing WAL) takes longer than a small pull.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };

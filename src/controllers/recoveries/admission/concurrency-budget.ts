@@ -25,7 +25,7 @@ export interface Pair {
   readonly donor: SafekeeperId;
 }
 
-/** The unused part of the limits. */
+/** Counts how many more recoveries or pulls the concurrency limits allow: in total, for each donor, and for each recipient. */
 export class ConcurrencyBudget<Item extends Pair = Pair> {
   private readonly limits: AdmissionLimits;
   private readonly recipients = new Map<SafekeeperId, number>();
