@@ -4,9 +4,9 @@ import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import type { Observed, ReconcileContext } from './steps.ts';
 
 /**
- * Asks the storage controller whether the timeline still belongs on the members that a pod's restart has not repaired. `restore` asks the
- * same before each copy, and refuses if the timeline is deleted or has other members. Without that answer, the operator would restart the
- * pod again and again.
+ * If a pod's restart has not repaired a replica, asks the storage controller whether the timeline still belongs on that safekeeper.
+ * `restore` asks the same question, and refuses to copy a timeline that is deleted or has other members. If the operator did not ask too,
+ * it would restart the pod again and again for a copy that `restore` always refuses.
  */
 export async function askAfterRestart(
   context: ReconcileContext,
@@ -21,7 +21,8 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // Ask about every seal, and not only those of the last repair. A timeline that the answer blocks is left out of the next repair.
+    // Ask for every sealed replica, even if the last repair did not include it. A timeline that is deleted or has other members is left out
+    // of later repairs, but the operator still needs the answer for it.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

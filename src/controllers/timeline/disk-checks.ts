@@ -57,10 +57,10 @@ export async function checkDisks(
 }
 
 /**
- * Stops treating a replica with wrong bytes as damaged, in two cases:
- * - Another member's replica is lost, hollow or lacks files. The replica with wrong bytes is then needed as a witness. Using it is safe,
- *   because the recovery compares the witnesses' bytes anyway.
- * - The segment with the wrong bytes was uploaded to remote storage, and a person has set the annotation `reconcile-at`.
+ * Forgets that a replica has wrong bytes in its WAL, so that the replica counts as intact again. This happens in two cases:
+ * - Another member's replica is lost, hollow or lacks files. Its recovery needs enough intact replicas (witnesses), so the replica with
+ *   wrong bytes has to count as one. That is safe, because a recovery compares the WAL of the witnesses anyway.
+ * - The damaged segment is already in remote storage, and a person has asked for a new check with the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
   const { disks } = context.tracking;

@@ -10,8 +10,8 @@ import { recoveryEntry, historyEntryOf } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * After a recovery, the next reconcile reuses the recovery's reads of the replicas if they are at most this old. A new
- * read could take just as long.
+ * After a recovery, the next reconcile reuses the replicas' statuses that the recovery has read, if they are at most this old. That age is
+ * acceptable, because the response to a new request can take just as long to arrive.
  */
 const READS_AGE_MAX_MS = 2_000;
 
@@ -30,8 +30,8 @@ export function lastReads(
   // Do not reuse the reads if WAL has grown: the peers were read before the copy and the recipient after it, so the
   // peers would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
-  // Do not reuse the recovery's reads if the last reconcile has read the replicas later. The older positions would make the replicas seem
-  // to have lost WAL.
+  // Do not reuse the recovery's reads if they are older than the last reconcile's reads. Their LSNs may be lower, so the replicas would
+  // seem to have lost WAL.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
 }

@@ -13,7 +13,10 @@ import type { ReconcileContext } from './steps.ts';
 
 // Tells whether a replica's fingerprint differs because its WAL is damaged, or because it has another history.
 
-/** Reaches the length field of the first WAL record, even where a timeline begins before a page header that nobody has written. */
+/**
+ * How many bytes at the start of a segment are checked for zeros. They cover the page header and the length field of the first WAL record.
+ * The header alone is not enough, because at the start of a timeline it may never have been written.
+ */
 const FILE_START_BYTES = PAGE_HEADER_BYTES_MAX + 8n;
 
 /**
@@ -28,13 +31,14 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // The check is costly, because it reads up to two segments. Once two histories are known, a hollow replica that differs changes
-  // nothing. Before that, it must be checked: a safekeeper that has lost its last WAL file is hollow, and has zeros in place of that WAL.
+  // Skip a hollow replica if the timeline is already known to have two histories: the result would change nothing, and the check reads up
+  // to two segments. Otherwise check hollow replicas too. A safekeeper that has lost its last WAL file is hollow and has zeros in place of
+  // that WAL, which must not be mistaken for a second history.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);
-  // Damage in one range explains the other differences too. They cannot all be checked, because the newest range may not have reached the
-  // other replicas yet.
+  // If one range of WAL is damaged, blame all of this replica's differing fingerprints on damage. Proof for every range is not always
+  // possible, because the other replicas may not have received the newest range yet.
   for (const own of disputed) {
     const verdict = await checkWindow(context, holder, own, signal);
     if (verdict === 'Sound') continue;
@@ -45,8 +49,8 @@ export async function findDamaged(
 }
 
 /**
- * Whether a segment of the range begins with zeros, as valid WAL never does. That shows a file which the safekeeper has lost and created
- * again. Unlike the checksums, it can be read without the WAL port, and without a third replica to compare with.
+ * Whether a segment in `window` begins with zeros. Valid WAL never does, so the safekeeper must have lost the file and created it again.
+ * This check needs neither the safekeeper's WAL port, as verifying checksums does, nor a third replica to compare with.
  */
 async function hasZeroedFile(
   { cluster, timeline }: ReconcileContext,

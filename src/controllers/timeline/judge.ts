@@ -130,8 +130,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * The members that may have had a replica before this operator process started. Used for a timeline that already existed then. The result
- * has all current members, except those that report the timeline as deleted.
+ * For a timeline that is older than this operator process: the members that may have had a replica before the process started. These are
+ * all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>

@@ -92,8 +92,8 @@ export async function exclude(
 }
 
 /**
- * Whether the safekeeper responds. The timeout is not shortened, because a busy safekeeper may take seconds to respond. A safekeeper that
- * is down usually refuses the connection at once.
+ * Whether the safekeeper responds. The request gets the usual timeout, because a busy safekeeper may take seconds to respond. That rarely
+ * causes a delay: a safekeeper that is down usually refuses the connection at once.
  */
 async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,

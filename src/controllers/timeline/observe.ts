@@ -81,9 +81,9 @@ async function read(
 }
 
 /**
- * Reads a timeline that was healthy a second time, if its compute streams to one replica and is only connected to another. The compute may
- * have begun to stream between the two reads, which would raise a false alarm. All replicas are read again, because the others would seem
- * to lack the WAL that has come meanwhile.
+ * Reads the replicas of a previously healthy timeline again if one reports the compute as `Streaming`, and another only as `Connected`.
+ * That may be a false alarm: the replicas are not read at the same instant, and the compute may have begun to stream in between. All
+ * replicas are read again, because one that was left out would seem to lag behind the rest.
  */
 async function withStartedCompute(
   context: ReconcileContext,
@@ -117,7 +117,8 @@ async function withSurvivorLast(
     ({ status }) => status.term === own.status.term && status.commitLsn > own.status.flushLsn,
   );
   if (!isOvertaken) return reads;
-  // Keep the first status, or the other replicas would seem to lack the WAL that the survivor has got meanwhile.
+  // Read the survivor again, but keep its first response for judging the other replicas. They are not read again, so they would seem to lag
+  // behind its second response.
   const firstStatus = reads.get(own.id)?.firstStatus ?? own.status;
   const again = await readAll(context, [own.id], signal);
   return new Map([...reads, ...[...again].map(([id, reading]) => [id, { ...reading, firstStatus }] as const)]);

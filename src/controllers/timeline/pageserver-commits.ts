@@ -111,7 +111,7 @@ async function compare(
     readByte: byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs),
   };
   if (latestUs !== undefined) return await compareLastCommit(context, wal, position, latestUs, signal);
-  // A pageserver that has no commit yet can still be proven to have another history.
+  // The pageserver has no commit to compare yet. Its history still differs if its position lies inside one of the replica's WAL records.
   return (await splitsRecord(wal, position)) ? { continuity: 'No', lsn: position, askedLsn: position } : undefined;
 }
 

@@ -26,14 +26,14 @@ export async function checkPageserverHistory(
   const positions = cluster.pageservers?.positions;
   if (positions === undefined || ingested === undefined) return ingested;
   const { lowestLsn, shortfall } = ingested;
-  // Nothing on a safekeeper shows a crash of the pageserver. If a crash would cut the timeline off, do not wait for the next periodic read.
+  // Read the pageserver's position now, without waiting for the periodic read, if some WAL exists only in the pageserver's memory. A crash
+  // of the pageserver would lose that WAL, and the safekeepers' statuses would not show the crash.
   if (shortfall === undefined && dependsOnMemory(observation, ingested)) positions.read(timeline);
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check a replica only if its history may diverge before the end of the WAL that the baseline knows. A
-    // history that diverges after that end was written in a term that is not in the baseline. The rescue's plan recognizes such a term
-    // without this check.
+    // Once a rescue is planned, check a replica only if its history may diverge before `baseline.endLsn`. WAL that diverges after that LSN
+    // was written in a term that the baseline lacks, and the rescue's plan notices an unknown term without this check.
     return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
   });
   const onStill = () => cluster.enqueue(record, 'user');

@@ -57,7 +57,7 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
-    // Do not wait for the list of a safekeeper that had no timelines according to the last status.
+    // The safekeepers whose list of timelines has not been read yet. Do not wait for one whose last known list was empty.
     unlisted: [...safekeepers.keys()].filter(
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),

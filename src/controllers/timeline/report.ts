@@ -44,9 +44,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before repeating a status write that the API server has refused. The shortest wait is `min`, because people see an
- * outdated status meanwhile. With many timelines being worked on, the wait is `each` ms per timeline, up to `max`. So the whole cluster
- * repeats about one write a second.
+ * How long to wait before repeating a status write that the API server has refused. The wait is `each` ms times the number of timelines
+ * being worked on, so that the whole cluster repeats about one write a second. It stays between `min` and `max`, and people see an outdated
+ * status meanwhile.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 

@@ -209,7 +209,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),
-    // A compute on outdated replicas may commit all the time, so write the size of those commits only when it has doubled.
+    // `walForeignBytes` grows with every commit of a compute that runs on outdated replicas. Write the status only when it has doubled.
     sorted({ ...status.rescue, walForeignBytes: Math.floor(Math.log2(status.rescue?.walForeignBytes ?? 1)) }),
     [sorted(status.internal?.rescue), status.internal?.branches],
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
@@ -219,8 +219,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // A changed message counts as a change in two cases. The message of `Paused` says when the pause ends. And if a reason can have
-      // several causes, only the message says which cause applies.
+      // A change in a condition's message alone causes a write in two cases: for `Paused`, whose message says when the pause ends, and for
+      // a reason with several causes, where only the message says which cause applies.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];

@@ -53,7 +53,7 @@ export interface Observed extends ReconcileContext {
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
-  /** The storage controller's answer to whether the timeline belongs on a member. Asked only if a pod's restart has not repaired it. */
+  /** For each member whose replica a pod's restart has not repaired: whether the storage controller still assigns the timeline to it. */
   readonly ownership?: ReadonlyMap<SafekeeperId, OwnershipEvidence> | undefined;
 }
 

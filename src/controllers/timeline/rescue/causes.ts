@@ -123,7 +123,7 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
 
 /**
  * The safekeepers whose replicas a person should move away together. In a timeline with five members, up to four hollow replicas can keep
- * the survivor from being copied. If no compute is connected, none of them can change, so the advice names them all at once.
+ * the survivor from being copied. While no compute is connected, those replicas cannot change, so the advice names them all at once.
  */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));

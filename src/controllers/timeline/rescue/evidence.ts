@@ -105,8 +105,8 @@ export async function findRemoteWal(
   if (pageserver.kind !== 'Position') return undefined;
   const { observation, cluster, timeline, record } = observed;
   const { baseline } = record.positions;
-  // Ignore replicas that have another history than the baseline or the pageserver. The end of their WAL says nothing about how far the
-  // history goes that the rescue keeps.
+  // Ignore replicas that have another history than the baseline or the pageserver. The rescue does not keep their WAL, so it does not
+  // matter where that WAL ends.
   const isOther = (status: ReplicaStatus) =>
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');

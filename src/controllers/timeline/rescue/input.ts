@@ -166,9 +166,11 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`). The result is empty if any member
- * runs an old Neon (`hasLastingTombstones`). The search may require excluding that member, and an old Neon cannot create an excluded
- * timeline again without a restart.
+ * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`).
+ *
+ * Empty if any member runs an old Neon (`hasLastingTombstones`). Before the search, the rescue may have to send Neon's exclusion request to
+ * a member, so that no compute creates an empty replica there. An old Neon would then refuse the rescue's own new replica too, until the
+ * safekeeper is restarted.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

@@ -63,9 +63,9 @@ function isFromConflict({ status }: Observed, before: Baseline | undefined): boo
 }
 
 /**
- * Corrects the stored plan once a conflict between two histories has ended. A plan from during the conflict lists the branches of both
- * histories as lost, so only those that are known to be lost stay listed. Otherwise this plan, or the next plan that inherits its list,
- * would report intact branches as lost.
+ * Once a conflict between two histories has ended, removes from the stored plan's `lostBranches` every branch that is not known to be lost.
+ * A plan that was made during the conflict lists the branches of both histories, including intact ones, and the next plan would inherit
+ * that list.
  */
 export function withoutBranchesOfConflict(observed: Observed, { planned }: Acted): Observed {
   const { status, record } = observed;
@@ -218,9 +218,9 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // The new history may diverge before the pageserver's position, although the pageserver has read none of the new WAL. That is assumed
-    // if the new history reuses an old term number, and the pageserver has not moved since the rescue was planned. The pageserver then
-    // still has the old WAL up to its position, so only the WAL after that position is gone.
+    // Assume that the pageserver has read none of the new history if that history reuses an old term number, and the pageserver has not
+    // advanced since the rescue was planned. The pageserver then still has the old WAL up to its position. So only the WAL after that
+    // position is gone, even if the histories diverge before it.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -231,13 +231,13 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // Return the LSN at which a new compute's first term begins, even if the compute's WAL does not contradict the baseline. That WAL may
-  // still have replaced the WAL of a branch point, because the plan's lost branches may begin after the baseline's end.
+  // Return the LSN at which a new compute's first term begins, even if the compute's WAL agrees with the baseline. A lost branch may begin
+  // after the baseline's end, where the baseline cannot show that the compute has replaced WAL.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
 
-/** Wall time at which the pageserver started. Infinite if it does not say, because it may have started just now. */
+/** Wall time at which the pageserver started. If the plan lacks that time, returns Infinity, so that callers assume a recent restart. */
 function pageserverStartedMs(plan: RescueEntry | undefined): number {
   const started = plan?.times?.pageserverStarted;
   return started === undefined ? Infinity : Date.parse(started);

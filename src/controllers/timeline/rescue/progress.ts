@@ -80,8 +80,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // If the rescue is the only way forward that the status offers, the status message describes the loss, instead of saying why an ordinary
-  // recovery is blocked. The rescue also counts as the only way if `force-donor` would work, because the status never offers both.
+  // If the status offers nothing but the rescue, its message describes the loss, instead of saying why an ordinary recovery is blocked.
+  // That includes the case where both a rescue and `force-donor` would work, because the status then offers only the rescue.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);

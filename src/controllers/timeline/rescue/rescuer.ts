@@ -100,8 +100,8 @@ export class Rescuer {
       return withResult(observed, acted);
     const reading = readPageserver(observed);
     const answer = reading?.answer;
-    // The replicas were compared with the pageserver's position as it was known before they were read. If that was another position, or
-    // none, read the replicas again first. A plan without that comparison could give up the very history that the pageserver has.
+    // Make no plan yet if the replicas were not compared with the pageserver's current position, because the position has changed or was
+    // unknown when they were read. Reconcile again first. A plan without that comparison could give up the history that the pageserver has.
     const isUncompared = answer?.kind === 'Position' && answer.highestLsn !== observed.ingested?.highestLsn;
     if (isUncompared) cluster.enqueue(record, 'user');
     if (reading === undefined || isUncompared) return { ...acted, rescuing: { entry: status.rescue } };
@@ -222,9 +222,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. The stored plan may wrongly list a branch as lost, because a crashed pageserver had not yet
- * read up to the branch point again. If the baseline shows a second history, the next plan inherits the list, and would keep the mistake.
- * So in that case a branch stays listed only if `BranchFacts` also has the branch as lost.
+ * The stored plan, as input for the next plan. If the baseline shows a second history, the next plan inherits `lostBranches`, so that list
+ * is first reduced to the branches that `BranchFacts` also has as lost. The other entries may be wrong: after a crash of the pageserver, a
+ * branch looks lost until the pageserver has read up to the branch point again.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);

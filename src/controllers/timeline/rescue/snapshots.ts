@@ -32,8 +32,8 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 /**
  * Whether the pod may have a replica of this timeline in quarantine that the operator does not know of. That is possible in two cases:
  * - The pod has no `restore`.
- * - `restore` has reported a truncated list of sealed timelines, and the last listed timeline has a replica in quarantine. Timelines with a
- *   replica in quarantine are listed first, so only then can the timelines that were left out have one too.
+ * - `restore` has reported a truncated list of sealed timelines, which omits this one. The list begins with the timelines that have a
+ *   replica in quarantine. So an omitted timeline can have such a replica only if the last listed timeline has one.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

@@ -50,8 +50,8 @@ export async function findTimes(
 }
 
 /**
- * Whether the plan gives up exactly this range of replaced WAL. Otherwise the plan gives up the newer WAL that replaced the range, in
- * addition to the range or instead of it. The time of the last lost commit is then not known.
+ * Whether the plan loses exactly this range of old WAL, which a compute has replaced with new WAL. False if the plan gives up the new WAL,
+ * in which case the time of the last lost commit is not known.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
