@@ -112,7 +112,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
-    more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. Computes do not create lost replicas again, empty, if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
+    more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. To keep computes from creating empty replicas in place of lost ones, make sure that their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
@@ -157,7 +157,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave it out of ${code('spec.members')} only if the compute already uses the safekeepers that you name there. Otherwise it could have commits that they lack.`,
+    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave it out of ${code('spec.members')} only if the compute already uses the safekeepers that you name there. Otherwise the omitted safekeeper could have commits that the named ones lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
@@ -181,7 +181,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: the leftover replicas only take disk space.',
-    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes that timeline’s SafekeeperTimeline. If you delete that object earlier, it is created again.`,
+    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes that timeline’s SafekeeperTimeline. If you delete that object while a replica is left, the operator creates the object again.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',

@@ -70,7 +70,7 @@ export const REASONS = {
   PageserverStuck:
     'A pageserver has not read newly committed WAL for minutes. The replicas may have another history of WAL than the pageserver.',
   TermAheadOfClock:
-    "A timeline's term was derived from a clock that was ahead of the operator's clock. So two recoveries that run at the same time may get the same term.",
+    "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until that time, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals:
     'Some timelines are sealed, so no compute can start on them, and the operator does not know these timelines.',

@@ -56,7 +56,7 @@ export function controllerObjection(
       return wait(
         'WaitingForWitnesses',
         input.nowMs + RECHECK_MS,
-        'Waiting for the storage controller to say whether the timeline still exists, and whether it belongs on the safekeeper that lacks it. The controller needs the pageserver for its response.',
+        'Waiting for the storage controller to say whether the timeline still exists, and whether it belongs on the safekeeper that lacks it. The controller can answer only if it reaches the pageserver.',
       );
     default:
       return objectionByPlacement(input, members, replicas, lost, answer);

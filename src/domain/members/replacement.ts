@@ -47,7 +47,7 @@ export function findTakenPlace(
   );
   if (taker === undefined) return undefined;
   const members = lastKnown.map((id) => replacements.get(id) ?? id).join(', ');
-  return `Safekeeper ${taker} took the place of a replaced safekeeper before spec.replace was changed, and computes may use it. Set spec.members to [${members}].`;
+  return `Safekeeper ${taker} became a member through an entry of spec.replace that has since been changed or removed. It must stay a member, because computes may use it. Set spec.members to [${members}].`;
 }
 
 /**

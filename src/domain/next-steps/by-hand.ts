@@ -72,7 +72,7 @@ export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Fork';
 
 const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'If the lost WAL is on no disk and not in remote storage, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has got the lost WAL back, keep the branch',
+    'The branch needs the WAL of its parent up to the branch point. If no disk or remote storage has that WAL, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has that WAL again, keep the branch',
   Compute:
     'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
   Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If it was created later, or the pageserver did not restart, keep the branch',
@@ -117,8 +117,8 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   ConfigurationDiffers: () => ({ text: 'Repeat the migration that the storage controller did last' }),
   OutsiderAhead: ({ id }) => ({
     text:
-      `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name it in spec.members. ` +
-      'If that safekeeper was replaced, stop the compute first. Then also put the safekeeper back into neon.safekeepers, in place of its successor',
+      `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name that safekeeper in spec.members. ` +
+      'If the safekeeper has a successor (spec.replace), stop the compute before this change, and also put the safekeeper back into neon.safekeepers, in place of its successor',
   }),
   DeletedAtController: () => ({
     text: 'If the other safekeepers still have the timeline, delete it there with this request',

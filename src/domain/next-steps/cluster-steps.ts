@@ -263,7 +263,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   ComputesNeedList: ({ count }) => [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new list once its timeline is copied to the successor. It stays in this count until it has connected with that list`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new list once its timeline is copied to the successor. A compute is counted here until it has connected with that list`,
     },
   ],
   // Give no step for the notice if a `ClusterStalled` cause has the same reason, because the advice would appear twice.

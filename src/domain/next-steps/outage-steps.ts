@@ -110,7 +110,7 @@ function whyNoNewVolume({ safekeepers, remedy, heldBy }: NodeOutage): string | u
   if (heldBy === undefined || remedy === 'GiveUpDisk') return undefined;
   const who = nameAll('safekeeper', safekeepers);
   return remedy === 'BringBack'
-    ? `Only if that is impossible, ${who} will need new storage, which has to wait: ${heldBy}.`
+    ? `If that is impossible, ${who} will need new storage, but the replacement has to wait: ${heldBy}.`
     : `The operator does not replace the volume of ${who} by itself: ${heldBy}.`;
 }
 

@@ -213,7 +213,7 @@ function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObst
   const cannot = `Safekeeper ${id} cannot look for partial segments in remote storage.`;
   if (failure === undefined)
     return {
-      problem: `${cannot} That needs a restore container that is up to date, and has access to that storage. The following command says how to get such a container. To give up the commits in those segments instead, set the timeline's annotation ${skip.key} to "${skip.value}".`,
+      problem: `${cannot} Its pod needs a restore container that is up to date and can read remote storage. The following command says how to set that container up. To give up the commits in those segments instead, set the timeline's annotation ${skip.key} to "${skip.value}".`,
       action: { kind: 'Check' },
     };
   return {
@@ -239,7 +239,7 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
     ids.length === 1
       ? ''
       : 'Handle one safekeeper at a time, and start no compute on the timeline until all of them have their copies. ',
-    'Stop the safekeeper, run the command in its data directory, and start it again. Do not run restore before that start: if it ran, it would seal the replica anew',
+    'Stop the safekeeper, run the command in its data directory, and start it again. Do not run restore before that start, because restore would seal the replica anew',
     mayInjectRestore ? '. Or set spec.protection.injectRestore' : '',
     '. The rescue then goes on.',
   ];
