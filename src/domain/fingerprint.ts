@@ -37,8 +37,8 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * The latest commit time that the pageserver has for the WAL before the replica's commit. Set only if `timeUs` comes from a pageserver,
-   * and is later than the time of the replica's commit.
+   * Set only if `timeUs` is the pageserver's latest commit time, and is later than the time of the replica's last commit. The pageserver is
+   * then asked a second time, about only the WAL before that commit. This is the latest commit time in that WAL.
    */
   readonly earlierUs?: bigint | undefined;
 }

@@ -22,8 +22,8 @@ export type ResourceProblem = Extract<
 >;
 
 /**
- * Reasons that can have several causes at once. The reason stays the same when a person removes one cause, so the message has to be
- * updated to name the next cause.
+ * Status reasons that can have several causes at once, such as `InvalidSpec` with two invalid fields. When a person removes one cause, the
+ * reason stays the same, but the message has to be updated to name the next cause.
  */
 export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
   'Duplicate',
@@ -174,7 +174,7 @@ export function redundancyWithoutReplicas({ kind }: Outcome, before: string | un
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;
 }
 
-/** The conditions of each outcome. */
+/** Derives the conditions Ready, Reconciling and Stalled from the outcome of a reconcile. */
 // oxlint-disable-next-line complexity
 function verdictOf(outcome: Outcome): OutcomeVerdict {
   switch (outcome.kind) {

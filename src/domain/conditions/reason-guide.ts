@@ -3,8 +3,8 @@ import { DELETE_REPLICA } from '../advice.ts';
 import { code, link, type Prose, prose } from './prose.ts';
 
 /**
- * What a person should do about a reason. Together with the meanings in `reasons.ts` it becomes
- * docs/runbooks/troubleshooting.md.
+ * What a person should do when a status shows a given reason. docs/runbooks/troubleshooting.md is generated from these texts and from the
+ * meanings in `reasons.ts`.
  */
 export interface ReasonGuide {
   /** The first step, which the status shows. Undefined when there is nothing to do. */

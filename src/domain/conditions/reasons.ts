@@ -84,7 +84,7 @@ export const REASONS = {
 
 export type Reason = keyof typeof REASONS;
 
-/** What a person can do, where the reason alone does not say it. */
+/** What a person can do about a timeline's problem. It is given if the status reason alone does not determine the advice. */
 export type Remedy =
   | 'BringBack'
   | 'CorrectMembers'

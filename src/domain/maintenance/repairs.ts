@@ -68,8 +68,8 @@ export function findRepairs(
   return new Map(
     [...spare, ...deadlocked].map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
-      // If the timelines need the restart for different reasons, prefer any reason to `ReplicaStuck`. `restore` may find nothing to
-      // replace in a stuck replica.
+      // Only one reason is given as the restart's cause. Choose `ReplicaStuck` only if no timeline has another reason, because `restore`
+      // may find nothing to replace in a stuck replica.
       const causes = own.map(({ verdict }) => causeOf(verdict));
       const cause = isForRescue(id) ? 'Rescuing' : (causes.find((each) => each !== 'ReplicaStuck') ?? causes[0]);
       return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];

@@ -91,7 +91,7 @@ export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids
   return witnesses.filter((id) => !detached.includes(id));
 }
 
-/** What the rules about stopping or repairing a safekeeper know of each timeline. */
+/** The facts about one timeline that are used to decide whether a safekeeper may be stopped or repaired. */
 export interface JudgedTimeline {
   readonly name: { readonly key: string };
   readonly verdict: TimelineVerdict | undefined;

@@ -5,7 +5,7 @@ import type { MemberResolution, Members, MemberSources } from './members.ts';
 import { NO_MEMBERSHIP, USUAL_MEMBER_COUNT } from '../membership.ts';
 import { answersOf, hasAnswered, type Observation, type Reading } from '../observation.ts';
 
-// The members of a timeline without a membership configuration.
+// Determines the members of a timeline that has no membership configuration.
 
 const NAME_MEMBERS = 'spec.members to the ids of all safekeepers that have it or have lost it.';
 

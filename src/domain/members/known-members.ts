@@ -30,8 +30,8 @@ export function knownMembers(
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
-  // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. That holds only if the three
-  // have the same WAL or all have a compute. A lagging replica may be a leftover from a manual move of the timeline. The fourth safekeeper
-  // would then be a member that has lost acknowledged WAL.
+  // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. Conclude that only if the
+  // three have the same WAL or all have a compute. Otherwise one of the three may be a former member, whose replica was left over from a
+  // manual move, and the fourth may be a member that has lost acknowledged WAL.
   return everybody?.length === 4 && listedBy.length === 3 && isReported && isInStep === true ? listedBy : undefined;
 }

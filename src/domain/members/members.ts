@@ -8,7 +8,7 @@ import type { Replacements } from './replacement.ts';
 export interface MemberSources {
   /** `spec.members` of the timeline. */
   readonly declared: readonly SafekeeperId[] | undefined;
-  /** Where people declare members, if not in `spec.members`. */
+  /** The field or flag that `declared` comes from, for use in messages. The default is `spec.members`. */
   readonly declaredIn?: '--members';
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;

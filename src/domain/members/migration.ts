@@ -52,7 +52,8 @@ export interface MigrationInput {
   /** Whether a safekeeper may be replaced now. */
   readonly mayLeave: (id: SafekeeperId) => boolean;
   /**
-   * Whether a new member has lost nothing: it has an intact replica, or still has the tombstone of its last exclusion.
+   * Whether a safekeeper that the migration adds has lost no WAL. Either it has an intact replica, or it still responds "deleted" from an
+   * earlier exclusion, and so has not received the timeline yet.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /**
@@ -109,8 +110,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const target = current.map((id) => (id === leaving ? successor : id));
     return change('Migrate', leaving, target, [leaving]);
   }
-  // Abort a move that the spec no longer asks for: the storage controller may have begun it without telling any
-  // safekeeper.
+  // Abort a migration that was requested earlier, but that the spec no longer asks for. No replica shows that migration, but the storage
+  // controller may have begun it without telling any safekeeper.
   const unwanted = input.isConfirmed ? undefined : begun.find((id) => !replacements.has(id));
   return unwanted === undefined ? undefined : change('Abort', unwanted, current, []);
 }

@@ -63,7 +63,7 @@ export function controllerObjection(
   }
 }
 
-/** Whether the storage controller keeps the timeline only on other safekeepers, or not at all. */
+/** Whether the storage controller assigns the timeline only to other safekeepers, or does not have the timeline at all. */
 export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: SafekeeperId): boolean {
   return answer === 'Deleted' || (typeof answer === 'object' && !safekeepersOf(answer).includes(id));
 }

@@ -37,8 +37,8 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The members according to the storage controller, for a rescue that creates all replicas anew. The rescue needs this list if no replica
- * has the controller's membership configuration. Old disks, and what the operator has stored, may then still name the members from before a
+ * The members according to the storage controller, for a rescue that creates all replicas anew. This list is needed if no replica has the
+ * controller's membership configuration, because both the old disks and the operator may then know only the members from before a
  * migration. Undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
@@ -118,7 +118,7 @@ function setsOf(membership: Membership): SafekeeperId[][] {
   return sets.map((set) => sortedIds(set.map((member) => member.id)));
 }
 
-/** A key that is the same for the same sets of members. */
+/** Turns sets of members into a string, so that they can be compared for equality. */
 export function setKey(sets: readonly (readonly SafekeeperId[])[]): string {
   return sets.map((set) => sortedIds(set).join(',')).join('|');
 }

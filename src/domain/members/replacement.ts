@@ -7,7 +7,10 @@ import type { Answer, Observation } from '../observation.ts';
  */
 export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
 
-/** The evidence for the members of a timeline without a configuration; see `MemberSources`. */
+/**
+ * The lists of safekeepers from which a timeline's members are derived if it has no membership configuration. `MemberSources` in members.ts
+ * explains each field.
+ */
 interface Sources {
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly cluster: readonly SafekeeperId[] | undefined;
@@ -28,8 +31,8 @@ export interface Replaced<Some extends Sources> {
 }
 
 /**
- * Returns a message if a successor has taken the place of a replaced safekeeper, but that pair has since been changed in `spec.replace`, or
- * removed. The successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
+ * Returns a message if an entry of `spec.replace` was changed or removed after its successor had become a member of the timeline. That
+ * successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
  */
 export function findTakenPlace(
   observation: Observation,

@@ -41,7 +41,7 @@ interface Causes {
   OutsiderAhead: { readonly id: SafekeeperId };
   DeletedAtController: object;
   PartlyDeleted: { readonly left: Ids };
-  /** `keep` is the annotation that keeps the branch. */
+  /** `keep` is the annotation by which a person decides to keep the branch instead of retiring it. */
   BranchInDoubt: {
     readonly keep: { readonly key: string; readonly value: string };
     readonly doubt: BranchDoubt;
@@ -146,8 +146,8 @@ export function workFor(cause: HandCause): Advice {
 }
 
 /**
- * The step `text`, preceded by a check of the compute's list if no compute is connected to a stuck replica. A restart cannot help a
- * safekeeper that the compute does not know, and the check costs nothing.
+ * Returns the advice `text`. If the replica is stuck and no compute is connected to it, the advice first asks the person to check
+ * `neon.safekeepers`. That check costs nothing, and a restart cannot help a safekeeper that is missing from that setting.
  */
 export function afterComputeList(cause: HandCause | undefined, text: string): string {
   if (cause?.kind !== 'Stuck' || cause.hasCompute) return text;

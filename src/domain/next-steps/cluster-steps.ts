@@ -23,7 +23,7 @@ export interface Quote {
   readonly alternative?: (Alternative & Pick<Quote, 'command'>) | undefined;
 }
 
-/** The details that the advice needs, for each kind of cause. A field `who` has the words by which the advice names the timelines. */
+/** The details that the advice needs, for each kind of cause. `who` names the affected timelines, as in "Approve the recovery of <who>". */
 interface Causes {
   /**
    * No operator runs. `webhook` names the operator's webhook configuration, which may block new pods and drains until an operator runs

@@ -7,7 +7,7 @@ export interface LostQuorum {
   readonly note?: string | undefined;
 }
 
-/** Describes a quorum that was lost together with disks. The advice for this cause offers a rescue. */
+/** Returns the cause for a timeline that has lost its quorum because disks were lost. The advice for this cause offers a rescue. */
 export function disksLost(note?: string): LostQuorum {
   return { kind: 'DisksLost', note };
 }

@@ -19,7 +19,10 @@ interface Order {
   readonly value: string;
 }
 
-/** The details that the advice needs, for each kind of cause. `branch` creates the branch in which the database goes on. */
+/**
+ * The details that the advice needs, for each kind of cause. `branch` is the request that creates a new branch, which computes then use
+ * instead of the lost timeline.
+ */
 interface Causes {
   RecoveryDisabled: { readonly enable: Action };
   PageserverNotNamed: { readonly hasController: boolean };
@@ -28,14 +31,17 @@ interface Causes {
   TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
   /** The rescue needs a member that runs, but cannot load its replica. The member's pod has `restore`. */
   ReplicaNotLoaded: { readonly restart: PodRestart };
-  /** At `url` the storage controller names the timeline's members. */
+  /** `url` is the storage controller's endpoint that returns the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
   /** In this cause and in `MembersDiffer`, `members` are the members according to the storage controller. */
   FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
   FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: { readonly branch: Action };
-  /** While a compute writes to a damaged replica, the pageserver is always behind that replica, whether or not it can read the WAL. */
+  /**
+   * A compute writes to a damaged replica. Until the compute stops, the pageserver is always behind that replica, so its position does not
+   * show whether it can read all of the replica's WAL.
+   */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
   ShardsDiffer: { readonly branch: Action };
   /**

@@ -4,9 +4,9 @@ import type { SafekeeperId } from '../ids.ts';
 /** A reason why a pod must not be restarted. The rules are in protection/disruptions/gate.ts. */
 export interface Refusal {
   readonly reason: string;
-  /** Completes a sentence after "because". */
+  /** The words that follow "because" in "Pod X must not be restarted, because …". */
   readonly message: string;
-  /** Whether the objection ends by itself. */
+  /** Whether the refusal is temporary, and ends without any action by a person. */
   readonly isPassing: boolean;
   readonly advice?: Advice | undefined;
 }
@@ -50,8 +50,8 @@ export interface Deadlock {
 }
 
 /**
- * Whether repairs wait for each other, and restarting all pods together is no way out, because the operator never restarts pods of this
- * kind. An example is a pod that no controller would create again.
+ * Whether repairs wait for each other, and `repair --all` cannot end that deadlock because of a pod that the operator never restarts. An
+ * example is a pod that no controller would create again.
  */
 export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';

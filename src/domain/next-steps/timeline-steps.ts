@@ -32,7 +32,7 @@ export type RepairCause = { readonly id: SafekeeperId } & (
   | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }
 );
 
-/** The object whose spec decides a recovery setting. */
+/** Whether a recovery setting comes from the spec of the SafekeeperCluster or from that of the SafekeeperTimeline. */
 export type SettingOwner = 'Cluster' | 'Timeline';
 
 /** All facts about a timeline's problem from which the advice for a person is chosen. */
@@ -160,7 +160,7 @@ const NEED_OBJECT: ReadonlySet<Action['kind'] | undefined> = new Set([
 ] as const);
 
 export interface NextStep {
-  /** The row that has decided. */
+  /** The name of the rule in `ROWS` that applied to the timeline. */
   readonly row?: TimelineRow;
   /** Absent if there is nothing to do, or if the timeline's message already says what to do. */
   readonly advice?: Advice;
@@ -232,7 +232,7 @@ function readLog({ restart, cause }: TimelineTrouble, text: string, container?: 
   return { text, action: pod === undefined ? undefined : { kind: 'Logs', pod, container }, note: byHand(cause)?.note };
 }
 
-/** The reasons of a timeline that needs a copy from other members, or a rescue. */
+/** Status reasons that mean that the timeline needs either a copy from other members or a rescue. */
 const NEED_MAJORITY: ReadonlySet<Reason> = new Set([
   'ReplicaHollow',
   'ReplicaDamaged',

@@ -2,9 +2,9 @@ import type { Advice } from '../advice.ts';
 
 /** Advice that solves a problem by giving something up, such as a disk. An alternative is never the recommended step. */
 export interface Alternative extends Advice {
-  /** Completes "only if". */
+  /** When a person may choose this alternative. The text is shown after the words "only if". */
   readonly onlyIf: string;
-  /** Completes "Its price:". */
+  /** What this alternative gives up. The text is shown after the words "Its price:". */
   readonly price: string;
   /** A second step, to be taken after this alternative. */
   readonly sequel?: Advice;

@@ -80,7 +80,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // Of five members, two may be gone for good at the same time. Replacing the first must then not wait for a response from the second.
+  // In a timeline with five members, two may be gone for good at once. If there are enough witnesses, either of the two may be replaced
+  // although the other does not respond.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(

@@ -7,7 +7,7 @@ import type { RecoveryIntent } from './recovery-intent.ts';
 // Delays a fence while a lagging witness catches up ("A lagging witness first" in docs/internals/recovery.md). This
 // decides only when the fence is raised, never whether a copy is safe.
 
-/** Witnesses that keep up with a busy compute differ by less than this. */
+/** The lag above which a witness counts as far behind. Witnesses that keep up with the compute lag by less, even under load. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
 /**
  * The longest time for which a fence is delayed. A fence that is raised while a witness lags can stall commits. That stall lasts at most 15

@@ -99,8 +99,8 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 const AHEAD_MS_MAX = 10 * 60_000;
 
 /**
- * Whether the term comes from a fence that was raised with a clock ahead of ours. The terms of later fences then no longer follow the
- * time of day, so two simultaneous fences may get the same term.
+ * Whether the term comes from a fence that was raised with a clock ahead of ours. Until our clock catches up, a new fence's term is the
+ * highest term plus a constant, whatever the time of day. So two simultaneous fences may get the same term.
  */
 export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
   return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);

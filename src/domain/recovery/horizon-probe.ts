@@ -51,10 +51,11 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * The `peer_horizon_lsn` as the rules should see it, with our own changes undone.
+ * The `peer_horizon_lsn` by which a replica is judged: the reported value, corrected for our own changes to it.
  * - If we have marked the value as void, the result is 0.
  * - If we have lowered the value to test whether the compute is alive, the result is the original value minus one byte. The original is
- *   needed to recognize a rolled-back disk, and a dead compute would never restore it. The missing byte keeps `isProbed` true.
+ *   needed to recognize a rolled-back disk, and has to be calculated because a dead compute never raises the value again. Subtracting one
+ *   byte makes the result odd, so that `isProbed` stays true.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;

@@ -66,7 +66,7 @@ export interface PlanInput {
   readonly wallTimeMs: number;
 }
 
-/** The input for a caller that remembers nothing, and has no decisions by people. */
+/** Defaults for `PlanInput`: nothing is remembered from earlier reads, and no person has approved or forced a recovery. */
 export const NO_HISTORY = {
   recorded: new Map<SafekeeperId, RecordedReplica>(),
   baseline: undefined,
@@ -201,7 +201,7 @@ export type Plan =
       readonly kind: 'Inspect';
       readonly disks: readonly SafekeeperId[];
       readonly processes: readonly SafekeeperId[];
-      /** The recipient. */
+      /** The recipient, whose free disk space has to be read. */
       readonly space: SafekeeperId;
       readonly ownership?: true;
     }

@@ -58,9 +58,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // The copy is usually cancelled if the replicas have different generations. The generation of a hollow replica is ignored, because
-  // the operator never sends the newest configuration to a hollow replica. The same goes for a replica that looks intact now, but was
-  // hollow at an earlier read.
+  // Cancel the copy if the replicas have different generations, unless all replicas with an older generation are hollow. The operator never
+  // sends the newest configuration to a hollow replica. A replica that was hollow at an earlier read, and was no witness in the plan,
+  // counts as hollow even if it looks intact now.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -79,8 +79,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // Count only the members that were witnesses in the plan. A hollow replica to which a compute is still sending the missing WAL may look
-  // intact here. The plan recognized that replica by an earlier commit position, which this check does not have.
+  // Count only the members that were witnesses in the plan. A hollow replica may look intact here while a compute is still sending it the
+  // missing WAL. The plan could tell that the replica is hollow from the commit position of an earlier read, which is not available here.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // A copy after `force-donor`, or without a fence, has so few witnesses that a majority could form without any of them. So for these
   // copies every member that responds must have the fence's term. A compute of an older term then cannot write to any of those members.

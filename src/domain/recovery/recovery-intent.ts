@@ -33,8 +33,8 @@ export interface RecoveryIntent {
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
   /**
-   * Set for a copy without a fence. The field `fence` then holds a term that all witnesses have already. Raising them to that term changes
-   * nothing, so `fence` must not be reused for another copy.
+   * Set for a copy without a fence. The field `fence` then holds a term that all witnesses have already. That term invalidates no vote or
+   * acknowledgement, so it must not be reused as the fence of another copy.
    */
   readonly isUnfenced?: true;
 }

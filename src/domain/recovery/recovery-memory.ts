@@ -16,8 +16,7 @@ interface Position extends LogPosition {
   /** Monotonic time in ms at which the replica's WAL was first seen to end at `flushLsn`. */
   readonly unmovedSinceMs: number;
   /**
-   * Since when, in the replica's current term, the replica has reported that a compute has connected to it (`hasMetCompute`). Undefined
-   * while the replica does not report that.
+   * When the replica first reported `hasMetCompute` (a compute has connected) in its current term. Undefined while it does not report that.
    */
   readonly metSinceMs: number | undefined;
   /**
@@ -95,7 +94,7 @@ export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs:
   return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
 }
 
-/** Keeps only the needed part of the status, because this is stored for every timeline. */
+/** Reduces a replica's status to a `Position`. The whole status is not kept, because positions are in memory for every timeline. */
 function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehind: boolean, nowMs: number): Position {
   const { term, lastLogTerm, flushLsn, commitLsn } = status;
   const unmoved = earlier?.flushLsn === flushLsn ? earlier : undefined;

@@ -118,7 +118,10 @@ export function planRecovery(given: PlanInput): Planned {
   return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
-/** Makes the baseline follow Neon, if Neon has gone on with another history by itself. The operator cannot undo such a switch. */
+/**
+ * Switches the baseline to another history of WAL, if Neon has already gone on with that history by itself. The operator cannot undo Neon's
+ * switch.
+ */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
   // Keep the baseline as it is while `restore` copies a rescue's survivor. `restore` cannot ask the pageserver, so only the operator can
   // tell whether Neon has gone on with another history.

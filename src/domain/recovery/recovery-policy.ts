@@ -17,8 +17,8 @@ export interface RecoveryPolicy {
 /** Failed attempts after which a recovery is reported as stalled. It still continues. */
 export const ATTEMPTS_BEFORE_STALLED = 5;
 /**
- * Retry delays by the recipient's state. They are shorter for a stopped safekeeper, which serves no timeline while it
- * waits.
+ * The delays between attempts to copy, for a running and for a stopped recipient. They are shorter for a stopped safekeeper, which serves
+ * no timeline while it waits.
  */
 const BACKOFF = {
   Running: { firstMs: 5_000, maxMs: 5 * 60_000 },
@@ -36,8 +36,8 @@ export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BAC
 }
 
 /**
- * The delay before a stopped safekeeper plans again, after `discardedCount` plans were dropped because the last read before the
- * copy no longer supported them. Undefined means to give up.
+ * The delay before a stopped safekeeper plans its copy again; undefined if it should give up. `discardedCount` is the number of its plans
+ * that have failed the final check before the copy.
  */
 export function replanDelayMs(discardedCount: number): number | undefined {
   return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;

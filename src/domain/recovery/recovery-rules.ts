@@ -97,8 +97,9 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a hollow replica, which was once found behind its own stored position, counts as a witness again. The usual case is a
- * disk that `restore` has refilled before the operator saw the loss. The result is Infinity unless the replica is as good as a new copy:
+ * Time in ms until a hollow replica that has caught up counts as a witness again. This applies to a replica that counts as hollow because
+ * it was once behind the position that the operator had stored for it. Usually `restore` has refilled its disk before the operator saw the
+ * loss. The result is Infinity unless the replica is as good as a new copy:
  * - There are enough other witnesses for a safe copy.
  * - The replica's WAL and term are at least as advanced as those of the witnesses.
  * In addition, its safekeeper must have reported the replica, with the same membership generation, at every read for a grace period.

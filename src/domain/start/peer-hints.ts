@@ -40,7 +40,7 @@ export interface PeerPositions {
 }
 
 /**
- * Whether a replica whose WAL ends at `flushLsn` lacks WAL that its peers know it had ("Hollow replicas" in
+ * Whether a replica has lost WAL: its WAL ends at `flushLsn`, but its peers know that it once had more ("Hollow replicas" in
  * docs/internals/histories.md).
  */
 export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {

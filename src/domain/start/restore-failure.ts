@@ -35,8 +35,9 @@ export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
 }
 
 /**
- * Whether a restart of the pod would fail in the same way, until a person has changed something. A refused token has to fail twice to
- * count. While keys are rotated, a peer refuses a token only for a while, and a new pod reads the token's Secret again.
+ * Whether `restore` would fail in the same way after a restart of the pod, until a person has changed something. For a refused token this
+ * is assumed only after the second failure. The first may be due to a rotation of keys: a peer then refuses the token only for a while, and
+ * a new pod reads the token's Secret again.
  */
 export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSealed'>): boolean {
   return isLasting(failure) && (failure.reason !== 'CredentialsInvalid' || failure.wasSealed === true);

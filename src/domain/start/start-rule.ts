@@ -61,7 +61,8 @@ export function mustSeal(
   //   missing replica, but has to restart the pod to replace a sealed one.
   // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator pulls nothing by itself.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
-  // Every replica names the members, so they are unknown only if no peer has shown a replica. All replicas may then be lost.
+  // With generations, every replica stores the list of members. So `MembersUnknown` means that no peer has reported a replica, and all
+  // replicas may be lost.
   if (refusal === 'MembersUnknown') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
@@ -122,7 +123,7 @@ export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTi
   return isComplete || otherCount <= 1;
 }
 
-/** `--on-partial`: what follows a refill that has not restored everything. */
+/** The values of `--on-partial`, which says what `restore` does if it could not restore all timelines. */
 export type OnPartial = 'fail' | 'continue' | 'wait';
 
 export interface Refilled {
