@@ -36,8 +36,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Before a pod is restarted, the operator reads the status of its safekeeper's timelines again. Any read after this monotonic time counts
-   * as recent enough. The time stays fixed while the restart waits, so that the wait ends however long the reads take.
+   * Before it restarts a pod, the operator requires a read of each of that safekeeper's timelines that is newer than this monotonic time.
+   * This time stays fixed while the restart waits. Otherwise the first reads could be too old by the time the last ones finish.
    */
   private readsSinceMs: number | undefined;
 

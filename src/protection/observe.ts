@@ -193,8 +193,8 @@ export class Observer {
   }
 
   /**
-   * The pods whose `restore` has responded at least once. Such a `restore` still counts as working even if it is too
-   * busy to answer a later scan.
+   * The UIDs of the pods whose `restore` has responded to at least one scan. One response shows that the container works, even if it is too
+   * busy to respond to the following scans.
    */
   private followRestores(view: ClusterView, cluster: ScannedCluster | undefined): ReadonlySet<string> {
     const hasResponded = view.pods.filter(
@@ -275,9 +275,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator would take up-to-date
-    // pods for outdated, and outdated pods for up to date. For example, just after `guardRollouts` is turned off, an outdated pod would
-    // lose the label `guarded` too early. That label keeps the workload's controller from deleting all outdated pods at once.
+    // Read the workloads again whenever the pods or the spec change, because a stale workload makes the operator misjudge which pods are
+    // outdated. For example, just after `guardRollouts` is turned off, outdated pods that seem up to date would lose the label `guarded`,
+    // and their controllers could delete them all at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

@@ -126,8 +126,8 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // During a rescue, allow the next reconcile early, but not before four times the duration of this reconcile (at most `STEP_MS`). In a
-    // large cluster, more frequent reconciles would take CPU time away from the rescues.
+    // During a rescue, shorten the interval between reconciles from `STEP_MS` towards `RESCUE_STEP_MS`, but not below four times the
+    // duration of this reconcile. In a large cluster, more frequent reconciles would take CPU time away from the rescues.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;

@@ -12,7 +12,7 @@ export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = {
   readonly timelines: readonly string[];
   readonly cause: string;
-  /** Other safekeepers that the rescue may restart together with this safekeeper, because none of their timelines can commit anyway. */
+  /** Other safekeepers that the rescue may restart together with this one, because all their timelines are already unable to commit. */
   readonly together?: readonly number[];
 };
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 
-/** How the parts of protection ask for a cluster's next reconcile. */
+/** The callbacks with which the code in src/protection/ requests a cluster's next reconcile. */
 export interface WakeUps {
   readonly clock: Clock;
   /**

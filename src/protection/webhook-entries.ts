@@ -31,16 +31,17 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
             guardedClaim: guardedClaim(evidence),
           }
         : undefined,
-    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. For all the operator knows, somebody else's budget
-    // selects the pods, and that would keep the operator from using its own budget.
+    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. Somebody else's budget may select the pods, in which
+    // case the operator cannot use its own budget to guard evictions.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
 }
 
 /**
- * The claim that the operator is replacing, until the new pod is scheduled. A claim that `repair --new-disk` has replaced is not guarded.
- * That command has exited by then, so nothing would steer the pod elsewhere if the scheduler kept choosing a refused node.
+ * The new claim whose volume the webhook must keep off other safekeepers' nodes, until the new pod is scheduled. Only the operator's own
+ * replacements are guarded, not those of `repair --new-disk`. If the scheduler keeps choosing a node that the webhook refuses, the operator
+ * can redirect the pod, whereas that command has already exited.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

@@ -52,9 +52,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // A pull secret may seem to be missing while all pods are gone or still starting. Do not begin to leave `restore` out in that situation.
-  // No pod has had the chance to pull the image, and the pull may well succeed. Also, after all pods were down, their disks are especially
-  // likely to need `restore`.
+  // A pull secret seems to be missing, but the pull may still succeed. So do not begin to leave `restore` out while all pods are gone or
+  // still starting, and none has had the chance to pull the image. After all pods were down, their disks are also especially likely to need
+  // `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -65,9 +65,9 @@ function foresee(
 /**
  * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
  *
- * If `restore` keeps a new pod from starting, the operator may delete the pod, so that the pod is created again without `restore`. The
- * operator does so only after an eviction that this function returns, because the safekeeper was seen with its replicas just before the
- * eviction. In any other situation the disk may be empty, and then the pod needs `restore`.
+ * If `restore` keeps the evicted pod's replacement from starting, the operator may have that pod created again without `restore`, because
+ * the safekeeper was seen with its replicas just before the eviction. The operator does this for no other pod, whose disk may be empty and
+ * need `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');

@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether applying the manifests that `check` prints would fix the finding. Usually the finding's `reason` answers that. A finding with
-  // one of the three reasons below can have several causes, so test whether its `fix` text advises applying the manifests. The text has to
-  // be used because a status that an earlier release wrote has no other field with this information.
+  // Whether applying the manifests that `check` prints would fix the finding. The three reasons below can each have several causes, so for
+  // them, look for the advice to apply the manifests in the finding's `fix` text. In a status from an earlier release, only that text shows
+  // whether the manifests would help.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

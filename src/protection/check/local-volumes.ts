@@ -55,8 +55,8 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
 }
 
 /**
- * The permissions to replace volumes. They are granted only with `replaceVolumesAfter`, and only where an admission
- * policy can restrict them.
+ * The manifests that allow the operator to replace volumes. Empty unless `replaceVolumesAfter` is set and Kubernetes supports admission
+ * policies, which are needed to restrict these permissions.
  */
 export function permissionsForVolumes(
   { name, account, guard }: Installation,

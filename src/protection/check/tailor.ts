@@ -99,8 +99,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // `replaceVolumesAfter` needs a Kubernetes that supports admission policies. `check` proposes `guardRollouts` only on such a Kubernetes,
-  // so `guardRollouts` serves as the test here.
+  // Propose `replaceVolumesAfter` only if Kubernetes supports admission policies. The proposed spec shows whether it does, because `check`
+  // sets `guardRollouts` only if they are supported.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

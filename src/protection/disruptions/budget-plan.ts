@@ -51,7 +51,7 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 
 /**
  * The number of the cluster's pods, including pods that are missing now. To block all evictions, the operator uses this number as the
- * budget's `minAvailable`. With a lower number, the budget would allow an eviction as soon as a missing pod returns.
+ * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /**
-   * A rescue restarts another pod, and the operator restarts this pod at the same time. The operator does so only if none of this pod's
-   * timelines can commit anyway.
+   * The operator restarts this pod together with another pod that a rescue restarts. It does so only if all of this pod's timelines are
+   * already unable to commit.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -61,7 +61,7 @@ export interface GateView extends NextPodView {
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly mayChange?: boolean | undefined;
   readonly mayRestart?: boolean;
-  /** How long this operator process has known the last repair. A jump of the wall clock does not change that time. */
+  /** The time since this operator process first saw the repair in `status.protection.repair`. Jumps of the wall clock do not affect it. */
   readonly repairAgeMs?: number;
 }
 
@@ -77,8 +77,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * The removals whose time has already been chosen: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts). Some rules
- * serve only to find a good moment for a restart that the operator starts by itself. The removals in this list skip those rules.
+ * The kinds of pod removal whose timing is decided elsewhere: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts).
+ * These removals skip the rules that only look for a good moment for an automatic restart.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**

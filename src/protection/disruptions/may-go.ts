@@ -32,8 +32,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum)
     return "some timelines have no majority, and this safekeeper's disk may have their last copy";
-  // If this pod is not verified (it may lack replicas), do not require the other pods to be verified. Otherwise two safekeepers with bad
-  // replicas would each wait for the other's repair, even if they have no timeline in common.
+  // Require the other safekeepers to have all their replicas (to be verified) only if this safekeeper has all of its own. Otherwise two
+  // safekeepers with bad replicas would each wait for the other's repair, even if they have no timeline in common.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -73,7 +73,7 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
   return isUnread && status.timelines?.total === 0 && !wasEmpty;
 }
 
-/** The part of `status.maintenance` that depends on the pods. */
+/** Why the state of the pods forbids an eviction now, as `status.maintenance` reports it. */
 export type Hold = Pick<Maintenance, 'message' | 'needed'>;
 
 /**

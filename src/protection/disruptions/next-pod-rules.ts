@@ -75,9 +75,8 @@ export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; ad
 }
 
 /**
- * Holds a restart back until the operator has attempted a dry run of the new pod. The result of the attempt does not matter here. So
- * restarts also go on if the operator lacks the permission for dry runs. That permission can be missing if somebody has upgraded the
- * operator's image, but not its RBAC rules.
+ * Holds a restart back until the operator has attempted a dry run of the new pod. A failed attempt counts too, so that restarts go on if
+ * the operator lacks the permission for dry runs. That can happen after an upgrade of the operator's image without its RBAC rules.
  */
 export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

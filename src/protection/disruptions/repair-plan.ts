@@ -18,8 +18,8 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * A safekeeper that a person has declared gone may come back, and may then be restarted for a repair. The repair waits this long for the
- * safekeeper to respond. After this time the safekeeper counts as gone again.
+ * How long a repair waits for the restarted safekeeper to respond, if a person has declared that safekeeper gone. (A safekeeper can come
+ * back after that declaration, and then need a repair.) After this time the safekeeper counts as gone again.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
@@ -41,9 +41,8 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After a restart that has not helped, the operator normally delays the next restart only if the same timelines need a repair again. That
- * changes after this many restarts for one of the causes in `GUESSES` (a crashing safekeeper or a stuck replica). From then on, the
- * operator delays every restart of that safekeeper for that cause, whichever timelines are affected.
+ * After this many restarts that have not helped a crashing safekeeper or a stuck replica (`GUESSES`), the operator delays every further
+ * restart of that safekeeper for the same cause. With fewer restarts, it delays the next one only if the same timelines are affected.
  */
 const GUESSES_MAX = 2;
 
@@ -156,8 +155,8 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // The last restart did not help, so keep delaying the next one, although the pod looks healthy now. The compute that could not reach this
-  // safekeeper may only be suspended, and the problem may return when that compute starts again.
+  // The pod looks healthy now, but its last restart did not help, so keep delaying the next restart. The problem may only be hidden: a
+  // compute that could not reach this safekeeper may be suspended now, and fail again when it resumes.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }

@@ -17,8 +17,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
   const others = view.pods.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) && !isTerminating(pod));
   const group = [first, ...others];
-  // Do not restart pods together if they are in one OrderedReady StatefulSet. `restore` in the first pod would wait for an answer from the
-  // later pods, which the StatefulSet creates only when the first pod is ready.
+  // Do not restart pods together if they are in one OrderedReady StatefulSet. For example, `restore` in sk-0 would wait for an answer from
+  // sk-1, which the StatefulSet creates only when sk-0 is ready.
   const holdsUpAnother = (pod: Pod) =>
     group.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, view.owners?.get(pod)?.workload));
   if (group.some(holdsUpAnother)) return [];
@@ -26,8 +26,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
 }
 
 /**
- * Whether a rescue has recently restarted this pod. If so, the rescue now restarts one pod at a time. Pods that were restarted together may
- * have failed to reach each other at their start, and would fail in the same way again.
+ * Whether a rescue has recently restarted this pod. If so, the pod does not join another pod's restart: pods that were restarted together
+ * may have failed to reach each other at their start, and would fail in the same way again.
  */
 function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
   return (view.status.protection?.history ?? []).some(

@@ -45,7 +45,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // A ready pod may serve computes even if the last scan has not reached it, so its replacement must be able to start.
+      // `Rollout`, unlike `Revive`, requires that the new pod can start. Use it if the old pod is ready, because that pod may still serve
+      // computes even if the last scan has not reached it.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);
@@ -109,7 +110,10 @@ function isBroken(view: RolloutView, pod: Pod): boolean {
   return keepsDisk && !isVerified(view, pod) && !wasVerified(view, pod) && areOthersHealthy;
 }
 
-/** Whether the pod was ready until just now. After a restart of its container, the safekeeper serves before the next probe shows that. */
+/**
+ * Whether the pod stopped being ready less than `STARTING_MS` ago. Its container may merely have restarted, and the safekeeper may be
+ * serving again before the next readiness probe notices.
+ */
 function isRestarting({ nowMs }: RolloutView, pod: Pod): boolean {
   return Math.abs(nowMs - readinessChangedAtMs(pod)) < STARTING_MS;
 }

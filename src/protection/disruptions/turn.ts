@@ -15,9 +15,8 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 const TURN_MS = 30_000;
 
 /**
- * Reads the lock that lets only one pod stop at a time, if this pod's annotation stores that lock. Returns the UID of the pod that the
- * lock's holder may remove, followed by the UIDs of any pods that are deleted in the same step. Empty if the annotation is missing or has
- * expired.
+ * Reads the lock on removing pods from this pod's annotation. Returns the UIDs of the pods that the lock's holder may remove: first the pod
+ * for which the lock was taken, then any pods that are deleted with it. Empty if the annotation is missing or has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];

@@ -167,14 +167,14 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
 }
 
 /**
- * Reports safekeepers that have no pod or do not respond. Without this check the cluster would look protected when a pod with findings
- * disappears. Also, a pod can refill its disk only if the other safekeepers respond.
+ * Reports safekeepers that have no pod or do not respond. The findings about a pod disappear with that pod, so without this check, losing a
+ * pod could make the cluster look protected. Also, a pod can refill its disk only if the other safekeepers respond.
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart must not change the condition `Protected`. So if the cluster had no finding before, ignore the safekeeper that is
-  // being restarted. If the cluster had findings, report that safekeeper as absent. Otherwise the findings about its pod would vanish with
-  // the pod, and the cluster would look protected.
+  // A planned restart must not change the condition `Protected`. In a cluster without findings, ignore the restarting safekeeper, so that
+  // the cluster stays protected. In a cluster with findings, report the safekeeper as absent, so that the cluster stays unprotected even if
+  // the other findings disappear with the old pod.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

@@ -274,8 +274,8 @@ export function pullSecretMissing(evidence: Evidence, name: string): Finding {
 }
 
 /**
- * Checks that no NetworkPolicy blocks the operator or `restore`. That `restore` reached its peers at the last start is no proof, because a
- * policy may have been added since.
+ * Checks that no NetworkPolicy blocks the operator or `restore`. The check is needed even if `restore` reached its peers at the pod's last
+ * start, because a policy may have been added since.
  */
 function checkNetwork(evidence: Evidence): Finding[] {
   const { networkPolicies = [], pods, namespace, status, operator, spec } = evidence;
@@ -307,8 +307,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. On a dead node `restore` cannot run again, so its termination message never changes. If that old
- * message named a problem, the resulting finding would for ever keep the safekeeper from getting a new volume.
+ * The pods that are not on a dead node. Problems that `restore` has reported on a dead node are ignored, because it cannot run there again
+ * to clear them. A finding about them would last for ever, and keep the safekeeper from getting a new volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =

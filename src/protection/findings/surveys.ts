@@ -5,8 +5,8 @@ import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
 /**
- * The operator regularly asks each safekeeper for its settings and timelines. Each timeline adds about 1.5 KiB to the response, so each
- * timeline lengthens the pause between two such requests by this much.
+ * How much each timeline adds to the pause between two requests for a safekeeper's settings and timelines. The pause grows with the number
+ * of timelines because the response does, by about 1.5 KiB for each.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 

@@ -195,9 +195,9 @@ export class DeadNodes {
   }
 
   /**
-   * Plans the step again with freshly read facts, just before the step is carried out. The step is dropped unless the stored status already
-   * has the decision to replace the volume. The webhook and any other instance of the operator read the decision from the status, so all of
-   * them then act on the same decision.
+   * Plans a step of a volume replacement again with fresh facts, just before the step is carried out. The step is dropped unless the API
+   * server has already stored the decision to replace the volume (`status.internal.newDisk`). This ensures that the webhook and any other
+   * instance of the operator, which read the stored status, act on the same decision.
    */
   private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
     const { client } = this.options;

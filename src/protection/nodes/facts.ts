@@ -101,8 +101,8 @@ export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined 
 }
 
 /**
- * Since when the safekeeper's pod could have started: the later of the node's return and the pod's creation. NaN while
- * the node is down.
+ * The earliest time at which the safekeeper's pod could have started: when its node came back or when the pod was created, whichever is
+ * later. NaN while the node is down.
  */
 export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
   const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);

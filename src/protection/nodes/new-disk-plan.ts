@@ -134,7 +134,10 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   return users.some(isScheduled) ? { kind: 'Done' } : awaitNode(facts, facts.claim, decided);
 }
 
-/** The step while the new pod has no node. After a change of the decision, the pod no longer fits it, and so is created again. */
+/**
+ * The next step while the new pod is not scheduled: either wait, or change the stored decision so that it excludes nodes by name
+ * (`placeByNames`). The pending pod lacks those exclusions, so a later step deletes it, and its workload creates it again.
+ */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
   return placement === undefined

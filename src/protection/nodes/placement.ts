@@ -72,9 +72,11 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
 }
 
 /**
- * A placement by node names, for a pod that still waits with a topology spread constraint; undefined if the constraint can stay. Say that
- * another safekeeper has lost its pod. The scheduler may then choose that safekeeper's node again and again, and be refused each time. The
- * names replace the constraint only once a node is free, because Karpenter would add none afterwards.
+ * Replaces a pending pod's topology spread constraint with a list of nodes to avoid. Returns undefined if the constraint can stay.
+ *
+ * The constraint fails when another safekeeper has lost its pod: that safekeeper's node then looks free, so the scheduler may keep choosing
+ * it, and our webhook refuses that choice each time (claim-guard.ts). The constraint is replaced only once a suitable node is free, because
+ * Karpenter adds no node for a pod whose affinity names nodes.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -130,9 +132,9 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Karpenter adds no node for a pod whose affinity names nodes. So this function keeps the new pod off the other safekeepers' nodes with a
- * topology spread constraint instead of with node names. The names stay if the constraint would not exclude the same nodes. For example,
- * the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
+ * Chooses a topology spread constraint, instead of a node affinity, to keep the new pod off the other safekeepers' nodes. The reason is
+ * that Karpenter adds no node for a pod whose affinity names nodes. The affinity is still used if the constraint would exclude different
+ * nodes. For example, the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const taken = nodesWithPeerPods(facts);

@@ -184,7 +184,7 @@ function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | 
   return undefined;
 }
 
-/** Whether the old claim is gone, and the new one waits for its pod. */
+/** Whether the safekeeper already has a new, empty PersistentVolumeClaim, but no scheduled pod yet. */
 function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: OutageFacts): boolean {
   if (disk?.claim === undefined || podsOf(view, safekeeper)[0]?.spec.nodeName !== undefined) return false;
   const { decidedAt = '', claimUid } = earlierDisk(view, safekeeper) ?? {};
@@ -192,9 +192,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether to assume that the pod is just restarting. This applies only if the operator may not read Nodes, so that the outage's state is
- * `Unknown`. The operator then assumes a dead node only if the scheduler reports that the pod is waiting for the node with the pod's
- * volume.
+ * Whether to treat the outage as a mere restart of the pod. If the operator may not read Nodes (the outage's state is `Unknown`), it
+ * assumes a restart, unless the scheduler reports that the pod is waiting for the node that has its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

@@ -94,7 +94,7 @@ export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | '
   return pod.metadata.labels?.[podMarks[mark]] === name;
 }
 
-/** The safekeeper's pod that has replaced the one with this UID, if any. */
+/** The new pod of safekeeper `id`, which has replaced the pod with the UID `uid`. Undefined if there is none yet. */
 export function podAfter(view: ClusterView, id: number | undefined, uid: string | undefined): Pod | undefined {
   return view.pods.find(
     (pod) => id !== undefined && idOf(view, pod) === id && pod.metadata.uid !== uid && !isTerminating(pod),

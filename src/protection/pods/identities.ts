@@ -60,9 +60,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // The status stores the pod name and the claim of each safekeeper. Remove either from a stopped safekeeper's entry only if a running
-    // safekeeper has newly begun to use the same name or claim. If the two safekeepers have always shared a name or claim, both entries
-    // keep it, and `identify` does not use it to derive an id.
+    // A stopped safekeeper loses its stored pod name or claim only if a running safekeeper has just taken that name or claim over. If the
+    // two safekeepers shared it before, both keep it, and `identify` does not use it to derive an id.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );

@@ -42,8 +42,8 @@ export function dryRunName(pod: string): string {
 
 /**
  * Sends the pod through all admission policies and webhooks, and stores nothing. `replaced` lists the existing pods that the new pod might
- * replace. A full quota does not count as a refusal if the new pod would fit whichever of those pods it replaces. Throws only if the signal
- * is aborted.
+ * replace. A refusal by a full ResourceQuota is ignored if deleting one of those pods, no matter which, would make enough room. Throws only
+ * if the signal is aborted.
  */
 export async function dryRun(
   client: Client,

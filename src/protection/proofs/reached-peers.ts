@@ -14,7 +14,7 @@ export function hasReachedPeers(view: View): boolean {
   return view.pods.some((pod) => digestOf(pod) === proven);
 }
 
-/** The digest of a pod whose `restore` has reached a peer. The status stores it as the proof. */
+/** The digest of the containers of a pod whose `restore` has reached a peer. It is stored in `status.internal.provenPodDigest`. */
 export function digestOfProvenPod({ pods, status }: View): string | undefined {
   const pod = pods.find((each) => (restoreReport(each)?.proof?.reached ?? 0) > 0);
   return pod === undefined ? status.internal?.provenPodDigest : digestOf(pod);

@@ -33,8 +33,8 @@ export interface HandlerOptions {
 
 /**
  * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator pod that
- * is not the leader. Such an operator pod just writes older WAL positions into a new pod's roster. If a review fails, the cluster's
- * `failurePolicy` decides whether the new pod is created.
+ * is not the leader. There, a new pod's roster merely gets the WAL positions from the status, which may be older than the leader's. If a
+ * review fails, the cluster's `failurePolicy` decides whether the new pod is created.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);

@@ -190,8 +190,8 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
 }
 
 /**
- * The webhook entry that keeps a new volume off other safekeepers' nodes. It shares the route of the injection, so that an earlier release
- * recognizes the entry as the cluster's, and removes it after a downgrade.
+ * The webhook entry that keeps a new volume off other safekeepers' nodes. It has the same URL path as the entry that injects `restore`.
+ * After a downgrade, the older operator recognizes the cluster by that path, and so can remove this entry.
  */
 function claimEntry(endpoint: WebhookEndpoint, cluster: ClusterName, guarded: GuardedClaim) {
   return {
