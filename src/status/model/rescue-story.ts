@@ -165,15 +165,27 @@ function whatIsUnknown(entry: RescueEntry) {
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
-    walLostBytes > 0 &&
-      (entry.restarts ?? []).length > 0 &&
-      'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods',
+    whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
       'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',
   ];
+}
+
+/**
+ * `restore` takes a replica back from quarantine only if it fits the commits that the operator knows. The operator may know none, for
+ * example because somebody has deleted the SafekeeperTimeline after the loss.
+ */
+function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: RescueEntry): string | false {
+  if (restarts.length === 0) return false;
+  if (walLostBytes > 0)
+    return 'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods';
+  return (
+    parseLsn(committedLsn) === INVALID_LSN &&
+    'whether old replicas in quarantine/ have later commits: the rescue leaves them unused, because the operator knows no commit to compare them with'
+  );
 }
 
 function whatChanges({ restarts = [], deletes, absent, pageserverLsn }: RescueEntry) {

@@ -45,7 +45,7 @@ export function* checkPlan(
 
 /**
  * Whether the plan has said where it leaves this WAL, and it is still there. A rescue does not look into the segment that a survivor's
- * file hides, nor at disks from before the timeline began again.
+ * file hides, nor at disks from before the timeline began again, nor at those that it has no baseline for.
  */
 export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry, left: Log): boolean {
   const unknown = storyOf(plan, world.time.wallMs)
@@ -55,7 +55,8 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
   const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
   return (
     (unknown.includes("survivor's last segment") && hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
-    (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine)
+    (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine) ||
+    (/quarantine\/[^,]*leaves them unused/.test(unknown) && isInQuarantine)
   );
 }
 

@@ -33,6 +33,12 @@ test('a plan says when its replica could not be compared with the pageserver', (
   expect(told({ survivor: 1 })['Unknown']).not.toContain('compared');
 });
 
+test('a plan without any known commit says that it leaves replicas in quarantine unused', () => {
+  expect(told({ restarts: [1], committedLsn: '0/0' })['Unknown']).toMatch(/quarantine.* unused/);
+  expect(told({ restarts: [1], walLostBytes: 1 })['Unknown']).toMatch(/quarantine.* uses/);
+  expect(told({ committedLsn: '0/0' })['Unknown']).not.toContain('quarantine');
+});
+
 test('a pageserver that has restarted since the last read may have forgotten commits', () => {
   expect(told({ times: RESTARTED })).toMatchObject({
     Lost: expect.stringMatching(/^perhaps .* restarted at 02:23:00 UTC$/),
