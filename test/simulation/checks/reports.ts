@@ -121,7 +121,9 @@ export class Reports {
         (!hasEnoughWitnesses(world, timeline) ||
           contradictsByTerms(world, timeline, id) ||
           endsBeforeSeeds(world, timeline, id));
-      if (timeline.isGivenUp || (isRepair && (isRescued || cannotElect(world, timeline, id)))) continue;
+      // `isGivenUp` follows the status only at the next periodic check, which also judges whether the retirement was right.
+      const isRetired = timeline.isGivenUp || rescueOf(world, timeline)?.phase === 'Retired';
+      if (isRetired || (isRepair && (isRescued || cannotElect(world, timeline, id)))) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
