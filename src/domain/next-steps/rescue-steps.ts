@@ -183,12 +183,12 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
   SealInTheWay: ({ id, lift, waitingCompute }) => {
-    // A waiting compute must be stopped before the seal is lifted, or the compute creates an empty replica. Removing that replica would
-    // take a restart of the pod, and during that restart `restore` would seal all timelines again.
+    // Once the seal is lifted, a waiting compute creates an empty replica. On an old Neon, removing that replica would take a restart of the
+    // pod, in which `restore` would seal all timelines again. Stopping the compute avoids that, but only an upgrade also keeps its WAL.
     const first =
       waitingCompute === undefined
         ? ''
-        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${stopCompute(waitingCompute)}`;
+        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${keepCompute(waitingCompute)}`;
     return {
       problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
       action: lift,
@@ -276,6 +276,14 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
     problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,
     action: { kind: 'AnnotateTimeline', ...goOn },
   };
+}
+
+function keepCompute(timelineId: TimelineId): string {
+  return (
+    `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep them, first upgrade Neon on each safekeeper, ` +
+    'without deleting its pod (read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume). Only if you cannot upgrade, ' +
+    'give up those commits: connect to the compute, save its rows with pg_dump, and stop it. '
+  );
 }
 
 /**

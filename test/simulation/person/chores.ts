@@ -240,13 +240,12 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   'upgrades Neon in its pods': {
     words: /keep the pod and upgrade only its container/,
     applies: ({ setup }) => setup.volume === 'EmptyDir',
-    async perform(world) {
-      world.neon.options = { ...world.neon.options, oldSafekeepers: false };
-      for (const safekeeper of world.inService.filter(({ process }) => process !== undefined)) {
-        world.restartContainer(safekeeper);
-        await world.pass(10);
-      }
-    },
+    perform: upgradeInPlace,
+  },
+  'upgrades Neon to keep the compute': {
+    words: /first upgrade Neon on each safekeeper/,
+    applies: (_world, { timeline }) => timeline?.compute !== undefined,
+    perform: upgradeInPlace,
   },
   'finds the pageserver': {
     words: /spec.pageservers does not say where the pageserver is/,
@@ -269,3 +268,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       !setup.storageController || neon.liveTimelines.some(({ membership }) => membership.newMembers),
   },
 };
+
+async function upgradeInPlace(world: World): Promise<void> {
+  world.neon.options = { ...world.neon.options, oldSafekeepers: false };
+  for (const safekeeper of world.inService.filter(({ process }) => process !== undefined)) {
+    world.restartContainer(safekeeper);
+    await world.pass(10);
+  }
+}
