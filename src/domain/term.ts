@@ -62,3 +62,11 @@ export function fenceTerm(highest: Term, wallTimeMs: number): Term {
   const seconds = BigInt(Math.max(0, Math.floor(wallTimeMs / 1_000)));
   return maxTerm(termAbove(highest, TERMS_PER_SECOND), term(seconds * TERMS_PER_SECOND));
 }
+
+/**
+ * Whether `value` is the term of a fence that was raised after a replica had the term `earlier`. No compute has such a term. The result is
+ * false for the rare fence whose term was not derived from the time of day.
+ */
+export function isFenceSince(value: Term, earlier: Term): boolean {
+  return value % TERMS_PER_SECOND === 0n && value >= earlier + TERMS_PER_SECOND;
+}

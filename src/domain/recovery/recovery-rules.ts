@@ -8,7 +8,7 @@ import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, wi
 import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
 import { ATTEMPTS_BEFORE_STALLED, retryDelayMs, urgentDelayMs } from './recovery-policy.ts';
 import { mayServe, type Replica, type Witness } from '../replicas/replica-state.ts';
-import { maxTerm } from '../term.ts';
+import { isFenceSince, maxTerm } from '../term.ts';
 
 // The checks that must pass before a lost replica is pulled. Each returns what prevents the pull, or undefined.
 
@@ -103,6 +103,8 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
  * - There are enough other witnesses for a safe copy.
  * - The replica's WAL and term are at least as advanced as those of the witnesses.
  * In addition, its safekeeper must have reported the replica, with the same membership generation, at every read for a grace period.
+ * That wait is needless if the replica and all witnesses have the term of a later fence, as after `restore` on an idle timeline. The fence
+ * has cancelled what the lost replica acknowledged, and no compute has been elected since.
  */
 export function probationMs(
   input: PlanInput,
@@ -119,7 +121,9 @@ export function probationMs(
     hasWitnessBound(members, witnesses) &&
     compareLogEnds(status, best.status) >= 0 &&
     status.term >= maxTerm(before.term, highestTerm(replicas));
-  return isLevel ? gracePeriodOf(input) - sameAnswerForMs(input.memory, input.observation, id, input.nowMs) : Infinity;
+  if (!isLevel) return Infinity;
+  if (isFenceSince(status.term, before.term) && witnesses.every((each) => each.status.term === status.term)) return 0;
+  return gracePeriodOf(input) - sameAnswerForMs(input.memory, input.observation, id, input.nowMs);
 }
 
 /** Refuses the recovery if the spec disables it, or the storm brake is on. */

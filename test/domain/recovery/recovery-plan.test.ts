@@ -314,6 +314,20 @@ describe('generations', () => {
       expect(planWith({ flushLsn: 1_050, term: 4 })).toEqual({ kind: 'Settled' });
     });
 
+    test('needs no grace period if all members have the term of a new fence', () => {
+      const planAt = (own: number, peer = own, flushLsn = 1_000) =>
+        planWith(
+          { flushLsn, term: own },
+          { sinceMs: NOW_MS },
+          { 1: present({ term: own }), 2: present({ term: peer }) },
+        );
+      expect(planAt(4_096)).toEqual({ kind: 'Settled' });
+      expect(planAt(4_096, 4_096, 999)).toMatchObject(HOLLOW);
+      // A witness has missed the fence; a compute was elected after it; elections alone have raised the term.
+      for (const unfenced of [planAt(4_096, 3), planAt(4_097), planAt(1_024)])
+        expect(unfenced).toMatchObject({ kind: 'Wait', reason: 'GracePeriod' });
+    });
+
     test('stays hollow while it lacks WAL or votes, and needs no repair while it lacks only time', () => {
       expect(planWith({ flushLsn: 999 })).toMatchObject(HOLLOW);
       expect(planWith({ flushLsn: 1_000 }, {}, { 1: OK, 2: present({ term: 4 }) })).toMatchObject(HOLLOW);
