@@ -87,13 +87,13 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
   const mayStopInPlace = hasToStay && hasPodVolume === true ? stop : undefined;
   const sealedPod = hasToStay && isDiskNeeded ? context.cluster.podOf(id) : undefined;
   const liftsSeal = sealedPod === undefined ? undefined : liftAndAnnotate(sealedPod, [context.timeline.timelineId]);
-  return { id, pod, refusals, needsRestore, deadlock, mayStopInPlace, liftsSeal };
+  return { id, pod, refusals, hasPodVolume, needsRestore, deadlock, mayStopInPlace, liftsSeal };
 }
 
 /**
- * How long the restart of a pod must have been blocked before the status advises a person to repair the replica inside the running pod. The
- * block may end by itself within this time: the operator may restart another safekeeper's pod first, and once that safekeeper reports its
- * replicas, the blocked restart may be allowed.
+ * How long a timeline must have been not Ready before the status advises a person to repair its replica inside a pod that may not be
+ * restarted. Within this time the restart may become allowed: the operator may restart another safekeeper's pod first, which gives that
+ * safekeeper its replicas back.
  */
 const PATIENCE_MS = 3 * 60_000;
 

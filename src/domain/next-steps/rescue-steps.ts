@@ -2,7 +2,7 @@ import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { namePageserver } from './late-rescue.ts';
-import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod } from './restart.ts';
+import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod, warnOfNoVolume } from './restart.ts';
 import { setRecovery, undoReplacements } from './timeline-steps.ts';
 
 // For each cause that stops a rescue, what a person should do.
@@ -59,6 +59,7 @@ interface Causes {
     readonly id: SafekeeperId;
     readonly lift: Action;
     readonly waitingCompute: TimelineId | undefined;
+    readonly pods: readonly PodStop[];
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
@@ -182,13 +183,13 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     problem: `Safekeeper ${id} gets no copy while a compute is connected, because spec.recovery.fencing is Never. Allow a short pause of the compute's commits.`,
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
-  SealInTheWay: ({ id, lift, waitingCompute }) => {
+  SealInTheWay: ({ id, lift, waitingCompute, pods }) => {
     // Once the seal is lifted, a waiting compute creates an empty replica. On an old Neon, removing that replica would take a restart of the
     // pod, in which `restore` would seal all timelines again. Stopping the compute avoids that, but only an upgrade also keeps its WAL.
     const first =
       waitingCompute === undefined
         ? ''
-        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${keepCompute(waitingCompute)}`;
+        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${keepCompute(waitingCompute, pods)}`;
     return {
       problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
       action: lift,
@@ -278,8 +279,10 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   };
 }
 
-function keepCompute(timelineId: TimelineId): string {
+function keepCompute(timelineId: TimelineId, pods: readonly PodStop[]): string {
+  const warning = warnOfNoVolume(pods);
   return (
+    (warning === undefined ? '' : `${warning}. `) +
     `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep them, first upgrade Neon on each safekeeper, ` +
     'without deleting its pod (read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume). Only if you cannot upgrade, ' +
     'give up those commits: connect to the compute, save its rows with pg_dump, and stop it. '

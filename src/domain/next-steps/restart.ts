@@ -1,3 +1,4 @@
+import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 
@@ -18,6 +19,8 @@ export interface PodStop {
   readonly pod: string | undefined;
   /** Why a person may not restart the pod. */
   readonly refusals: readonly Refusal[];
+  /** Set if the safekeeper's data is known to be on a volume, and so outlasts a restart of its container. */
+  readonly hasPodVolume?: boolean | undefined;
 }
 
 /** What is known about restarting a safekeeper's pod. */
@@ -103,6 +106,16 @@ export function inPlace(work: string): string {
   return `keep the pod and ${work}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
 }
 
+/** A warning if stopping the container of one of these pods may erase its data; otherwise undefined. */
+export function warnOfNoVolume(pods: readonly PodStop[]): string | undefined {
+  const names = pods.flatMap(({ pod, hasPodVolume }) => (pod === undefined || hasPodVolume === true ? [] : pod));
+  if (names.length === 0) return undefined;
+  return (
+    `The operator finds no volume for the data of ${nameAll('pod', names)}, so even stopping the container or changing its image may erase ` +
+    'the replicas. Save them to files before any such step, as docs/runbooks/lost-timelines.md#data-on-no-volume describes'
+  );
+}
+
 /** The advice to restart the pod, in the words of `text`. If the pod may not be restarted, the advice says what has to happen first. */
 export function restartPod(
   { id, pod, refusals, needsRestore }: PodRestart,
@@ -123,14 +136,15 @@ export function restartPod(
 /**
  * What has to happen before a person may stop these safekeepers to work on their disks; undefined if they may be stopped now. This is for
  * rescues, during which stopping a safekeeper may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is
- * still needed, the advice is to do `work` without deleting the pod.
+ * still needed, the advice is to do `work` without deleting the pod, provided that the data outlasts the container.
  */
 export function beforeStop(pods: readonly PodStop[], work: string): Advice | undefined {
   for (const { pod, refusals } of pods) {
     const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
     if (pod === undefined || refusal === undefined) continue;
     const advice = keepPod(pod, refusal);
-    return refusal.isPassing ? { text: `${advice.text}. If that lasts, ${inPlace(work)}` } : advice;
+    if (!refusal.isPassing) return advice;
+    return { text: `${advice.text}. ${warnOfNoVolume(pods) ?? `If that lasts, ${inPlace(work)}`}` };
   }
   return undefined;
 }

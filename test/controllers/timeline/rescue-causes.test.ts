@@ -23,7 +23,9 @@ const CORDONED: Blocker = {
 
 function observedWith(...refusals: Blocker[]): Observed {
   const repairOutlooks = new RepairOutlooks();
-  repairOutlooks.update(new Map([[2, { pod: 'sk-2', obstacles: [], refusals, backoff: undefined }]]));
+  repairOutlooks.update(
+    new Map([[2, { pod: 'sk-2', obstacles: [], refusals, backoff: undefined, hasPodVolume: true }]]),
+  );
   const cluster = { spec: { source: { kind: 'pods' } }, repairOutlooks, sealOf: () => undefined };
   const timeline = { timelineId: 'abc' };
   return { cluster, timeline, observation: new Map(), record: { positions: {} } } as unknown as Observed;
@@ -54,6 +56,30 @@ test('a rescue may have a person pause commits, but not drop a disk that is need
   expect(advise('Needed').action?.kind).toBe('Quarantine');
   expect(advise('DiskNeeded')).toEqual({ problem: expect.stringContaining('must not be restarted yet, because why') });
   expect(advise('DiskNeeded').problem).toContain('keep the pod and move the directory');
+});
+
+test.each([
+  ['move a directory', moveAway],
+  ['upgrade Neon', upgrade],
+])('nobody is told to %s inside a pod whose data goes with its container', (_, describe) => {
+  const observed = observedWith({ reason: 'DiskNeeded', message: 'why', isPassing: true });
+  expect(describe(observed).problem).toContain('keep the pod and');
+
+  const { repairOutlooks } = observed.cluster;
+  repairOutlooks.update(new Map([[2, { ...repairOutlooks.of(ID), hasPodVolume: false }]]));
+  const { problem, action } = describe(observed);
+  expect(problem).toMatch(/no volume for the data of pod sk-2, .* Save them to files/);
+  expect(problem).not.toContain('keep the pod and');
+  expect(action).toBeUndefined();
+});
+
+test('the upgrade that keeps a waiting compute comes after a warning of a peer without a volume', () => {
+  const advise = (hasPodVolume: boolean) => {
+    const pods = [{ id: 3n, pod: 'sk-3', refusals: [], hasPodVolume }];
+    return stepOfRescue({ kind: 'SealInTheWay', id: ID, waitingCompute: 'abc', pods } as never).problem;
+  };
+  expect(advise(false)).toMatch(/no volume for the data of pod sk-3, .* first upgrade Neon/);
+  expect(advise(true)).not.toContain('no volume');
 });
 
 test('a pod with restore is restarted by repair', () => {

@@ -90,9 +90,9 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'moves the directory away in its pod': {
     words: /keep the pod and move the directory while only its container is stopped/,
-    applies: ({ setup }, { timeline }) => setup.volume !== 'None' && timeline !== undefined,
+    applies: hasTimeline,
     ...forEach(
-      (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartContainer(each)),
+      (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), restartInPlace(world, each)),
     ),
   },
   'stops the computes of timelines that lack a replica': {
@@ -239,7 +239,6 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'upgrades Neon in its pods': {
     words: /keep the pod and upgrade only its container/,
-    applies: ({ setup }) => setup.volume === 'EmptyDir',
     perform: upgradeInPlace,
   },
   'upgrades Neon to keep the compute': {
@@ -272,7 +271,14 @@ export const CHORES: Readonly<Record<string, Chore>> = {
 async function upgradeInPlace(world: World): Promise<void> {
   world.neon.options = { ...world.neon.options, oldSafekeepers: false };
   for (const safekeeper of world.inService.filter(({ process }) => process !== undefined)) {
-    world.restartContainer(safekeeper);
+    restartInPlace(world, safekeeper);
     await world.pass(10);
   }
+}
+
+/** Data that is on no volume goes with the container. */
+function restartInPlace(world: World, safekeeper: Safekeeper): void {
+  safekeeper.stop();
+  if (world.protection && world.setup.volume === 'None') safekeeper.disk = new Map();
+  world.restartContainer(safekeeper);
 }

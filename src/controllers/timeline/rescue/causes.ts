@@ -110,7 +110,8 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
   const lift = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
   if (lift !== undefined) {
     const wouldStay = input.hasLastingTombstones === true && input.membership?.generation === 0;
-    return { kind: 'SealInTheWay', id, lift, waitingCompute: wouldStay ? input.timeline.timelineId : undefined };
+    const pods = input.replicas.map((each) => podStopOf(observed, each.id));
+    return { kind: 'SealInTheWay', id, lift, waitingCompute: wouldStay ? input.timeline.timelineId : undefined, pods };
   }
   return {
     kind: 'DirectoryInTheWay',
@@ -177,6 +178,6 @@ export function isFenceForbidden({ cluster, record, observation }: Observed, id:
 }
 
 function podStopOf({ cluster }: Observed, id: SafekeeperId): PodStop {
-  const { pod, refusals } = cluster.repairOutlooks.of(id);
-  return { id, pod, refusals };
+  const { pod, refusals, hasPodVolume } = cluster.repairOutlooks.of(id);
+  return { id, pod, refusals, hasPodVolume };
 }
