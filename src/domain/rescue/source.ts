@@ -31,9 +31,10 @@ export interface SourceInput extends Evidence {
 
 /**
  * Chooses the role of the most advanced usable replica: survivor (copied to the other members) or source (only read by the pageserver). The
- * replica becomes the survivor only if both of these hold:
+ * replica becomes the survivor only if all of these hold:
  * - A rescue with seeds could not keep more WAL than the replica has.
  * - The replica has no WAL that a later term has replaced.
+ * - The replica counts as intact once a person has accepted the loss.
  * If the pageserver's position is not known, the replica always becomes the survivor.
  */
 export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
@@ -54,6 +55,7 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   // remote storage needs a seed on one member, and the seed would cut off that member's unread WAL.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
+  if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
   // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
   // only a rescue with seeds can tell that compute from a new one. This does not apply once another compute has replaced known WAL.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
@@ -68,6 +70,21 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const isFed = endLsn < best.flushLsn || (maySeed && (mayRegainBranch || mayHideMore(input, best, committedLsn)));
   return isFed ? fed : copy;
+}
+
+/**
+ * Whether the replica would count as hollow even as the survivor, so that nothing could be copied from it. A rescue ignores a
+ * `peer_horizon_lsn` only if no replica reaches it (`withoutOldHorizons`), and a damaged replica may still reach it.
+ */
+function staysHollow({ replicas, baseline }: SourceInput, { flushLsn }: ReplicaStatus, foreignTerm: Term | undefined) {
+  const horizons = replicas.flatMap(({ status }) => status?.peerHorizonLsn ?? []).filter((lsn) => lsn > flushLsn);
+  return replicas.some(
+    ({ state, status }) =>
+      state === 'Damaged' &&
+      status !== undefined &&
+      isBeyond(status, { lsn: flushLsn, foreignTerm }, baseline) &&
+      horizons.some((lsn) => lsn <= status.flushLsn),
+  );
 }
 
 /**
