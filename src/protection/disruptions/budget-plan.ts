@@ -1,6 +1,6 @@
 import type { PodSelector } from '../../api/pod-selection.ts';
 import { podMarks } from '../../api/protection.ts';
-import { type ClusterView, idOf, isReplaced, isVerified, neededIds, wasVerified } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isVerified, neededIds, wasVerified } from '../pods/cluster-view.ts';
 import { isReady, isTerminating } from '../pods/pod.ts';
 import { objectionToAny } from './may-go.ts';
 
@@ -51,10 +51,11 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 
 /**
  * The number of the cluster's pods, including pods that are missing now. To block all evictions, the operator uses this number as the
- * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction.
+ * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction. That
+ * includes the pods of replaced safekeepers, which a person may start again.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;
-  const isAway = (id: number) => !isReplaced(view, id) && pods.every((pod) => idOf(view, pod) !== id);
+  const isAway = (id: number) => pods.every((pod) => idOf(view, pod) !== id);
   return pods.length + identities.filter(({ id }) => isAway(id)).length;
 }
