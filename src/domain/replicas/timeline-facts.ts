@@ -167,10 +167,11 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
       : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
+    const hadLsn = committedOn(known, before.baseline);
     // If a person has given up commits, lower the commit position that is stored for a lost replica. The new replica in its place need
     // not have those commits.
-    const isGivenUp = kept !== undefined && known.commitLsn !== undefined;
-    if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(known.commitLsn, kept.commitLsn) : known.commitLsn };
+    const isGivenUp = kept !== undefined && hadLsn !== undefined;
+    if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(hadLsn, kept.commitLsn) : hadLsn };
     // Keep the old position of a hollow replica. Otherwise a replica that went back would look healthy at its next
     // read.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
