@@ -153,6 +153,17 @@ test('only an accepted loss takes it back', () => {
   expect([after.baseline?.endLsn, after.replicas.get(id(1))]).toEqual([900n, { commitLsn: 900n }]);
 });
 
+test('a lost replica owes its committed WAL, even if it had forgotten its commit position', () => {
+  const planned = planRecovery(planInput({ 1: LOST, 2: LOST, 3: BEHIND }, { baseline: RECORD }));
+  const owed = (flushLsn: bigint, lastLogTerm = RECORD.term) => {
+    const known = { generation: 0, term: RECORD.term, lastLogTerm, flushLsn, commitLsn: 200n };
+    return learnPositions({ baseline: RECORD, replicas: new Map([[id(1), known]]) }, planned, 0).replicas.get(id(1));
+  };
+  expect(owed(950n)).toEqual({ commitLsn: 950n });
+  expect(owed(1_100n)).toEqual({ commitLsn: RECORD.endLsn });
+  expect(owed(950n, RECORD.term - 1n)).toEqual({ commitLsn: 200n });
+});
+
 test('the horizon of a disk from before a rescue makes no seed hollow', () => {
   const seed = changed(written(1_000, [3, 1_000]), { peerHorizonLsn: 4_000n });
   const record = baselineOf(seed, { commitLsn: 1_000n });
