@@ -20,10 +20,10 @@ const FINAL: ReadonlySet<string> = new Set(['Copying', 'Seeding', 'Resuming', 'A
 /** The operator reads the positions of a pageserver every five minutes. */
 const SWEEP_S = 300 + ROUND_S;
 
-/** The last rescue of a timeline. */
 /** The referee looks once a second. */
 const IN_FLIGHT_S = 1.5;
 
+/** The last rescue of a timeline. */
 interface Decided {
   readonly plan: RescueEntry;
   /** The acknowledged WAL that some part still had, and that no later fault has taken. */
@@ -243,9 +243,12 @@ export class RescueChecks {
   private accept(timeline: Timeline, { survivor, lsn, foreignTerm }: RescueEntry): void {
     const { neon } = this.world;
     const replica = survivor === undefined ? undefined : neon.safekeeper(survivor).replica(timeline);
+    const { log, memory } = this.pageserver.of(timeline);
+    // What the pageserver has read was committed, even if the survivor has forgotten that.
+    const ingested = replica ? Math.min(memory, commonLength(replica.log, log)) : 0;
     const kept = replica
-      ? prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log)))
-      : prefixOf(this.pageserver.of(timeline).log, Math.floor(parsePosition(lsn)));
+      ? prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log), ingested))
+      : prefixOf(log, Math.floor(parsePosition(lsn)));
     const leader = timeline.compute?.leader;
     if (leader?.term === Number(foreignTerm) && commonLength(leader.log, kept) < kept.end) leader.isGivenUp = true;
     // Its old acknowledgements would make the very commits count again that were given up.
