@@ -53,6 +53,10 @@ test: test-tools build
 test-all: test-tools build
 	@TEST_TIER=$(or $(TIER),all) npx vitest run $(FILE) $(VITEST_ARGS)
 
+## test-unmended: check that each saved history of the simulation still fails without its mend
+test-unmended: test-tools
+	@UNMENDED=1 TEST_TIER=all npx vitest run test/simulation/found- $(VITEST_ARGS)
+
 ## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs micromamba, or KUBEBUILDER_ASSETS)
 test-real: test-tools build envtest
 	@npx vitest run --config test/vitest.real.config.ts $(FILE) $(VITEST_ARGS)
@@ -141,4 +145,4 @@ docs: test-tools build
 picture: node_modules/.installed
 	@npx tsx scripts/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-release test-real test-node test-neon soak envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-unmended test-release test-real test-node test-neon soak envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
