@@ -277,6 +277,27 @@ const RESCUES: Readonly<Record<string, History>> = {
     },
   },
 
+  'two disks are lost, and the survivor has forgotten that a branch point is committed': {
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      await main.commits();
+      const young = await used(site, 'young');
+      const point = parseLsn((await ask(`${PAGESERVER_URL}${young.path}`)).ancestor_lsn)!;
+      await rest(young);
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilLevel();
+      await strike(site, [2, 3], () => main.kill());
+      await untilLost(site);
+      site.check(parseLsn((await main.replica(1)).commit_lsn)! < point, 'the survivor knows its commit position');
+      await rescue(site);
+      const hasPoint = async () =>
+        parseLsn((await ask(`${PAGESERVER_URL}${main.path}`))?.last_record_lsn ?? '0/0')! >= point;
+      site.check(await within(60, hasPoint), 'the pageserver cannot read the parent up to the branch point');
+    },
+  },
+
   'two disks are lost, and the third safekeeper does not return': {
     async play(site) {
       await rest(site.main);

@@ -30,9 +30,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The furthest branch point in WAL that the survivor has but does not know to be committed, and that the pageserver has not read. A
+ * The furthest branch point in WAL that the survivor has but does not know to be committed, and that the pageserver has not uploaded. A
  * safekeeper may forget its latest commit position in a restart, and the pageserver reads only committed WAL. So the branch would wait for
- * its WAL for ever, unless a compute or the rescue raises the survivor's commit position again.
+ * its WAL for ever, now or after a crash of the pageserver, unless a compute or the rescue raises the survivor's commit position again.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -40,7 +40,7 @@ function forgottenBranchPoint(
   survivor: ReplicaStatus,
 ): Lsn | undefined {
   if (pageserver.kind !== 'Position' || survivor.compute === 'Streaming') return undefined;
-  const points = branchesBeyond(pageserver, maxLsn(pageserver.lowestLsn, survivor.commitLsn))
+  const points = branchesBeyond(pageserver, maxLsn(pageserver.uploadedLsn, survivor.commitLsn))
     .filter(({ timelineId, lsn }) => lsn <= survivor.flushLsn && !lostBranches.includes(timelineId))
     .map(({ lsn }) => lsn);
   return points.length === 0 ? undefined : points.reduce(maxLsn);

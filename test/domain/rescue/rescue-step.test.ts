@@ -251,9 +251,12 @@ test('of two replicas with a history that was given up, one is moved away where 
   expect(step([short, ...input.replicas])).toEqual({ kind: 'MoveAway', id: 1n });
 });
 
-test('a survivor learns again that its WAL up to a branch point is committed, so that the pageserver reads it', () => {
+test.each([
+  ['read', 1_000n],
+  ['uploaded', 1_800n],
+])('a survivor learns again that a branch point is committed, if the pageserver has not %s it', (_what, readLsn) => {
   const stepWith = (commitLsn: bigint) => {
-    const pageserver = position(1_000n, { branches: [{ timelineId: 'branch', lsn: 1_500n }] });
+    const pageserver = position(readLsn, { uploadedLsn: 1_000n, branches: [{ timelineId: 'branch', lsn: 1_500n }] });
     const { input, plan } = situation(
       { 1: LOST, 2: changed(written(2_000, [3, 1]), { commitLsn }), 3: LOST },
       { pageserver },
