@@ -5,6 +5,7 @@ import type { SafekeeperCluster } from '../api/resources.ts';
 import { formatTimestamp } from '../base/clock.ts';
 import { Failure, refused } from '../base/failure.ts';
 import { type Action, commandOf } from '../domain/advice.ts';
+import { wasEverRead } from '../protection/disruptions/may-go.ts';
 import {
   claimNameOf,
   type DiskFacts,
@@ -182,6 +183,11 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
           'Make sure that the machine with the old disk stays off. Keep computes and pageservers running: they may have those commits.',
         ]
       : []),
+    ...(wasEverRead(facts.view, facts.id)
+      ? []
+      : [
+          "The operator has never read this disk. If the disk has a timeline that no other safekeeper has, you lose that timeline's latest commits.",
+        ]),
     ...(volume === undefined
       ? []
       : [`Volume ${volume.metadata.name} is retained: delete it when you no longer need it.`]),

@@ -207,11 +207,18 @@ describe('the decision', () => {
     ['3 of 12 nodes went down at once', { nodes: nodesWith(...many(2, DOWN), ...many(6)) }],
     ['all nodes of zone c are down', { nodes: inZones('d', ...many(1, { zone: 'c', ...DOWN }), ...many(30)) }],
     ['one volume an hour', { status: { internal: { newDisk: lastHour } } }],
+    ['never read this disk', { third: { timelines: undefined } }],
     ['not Automatic', { spec: { recovery: { mode: 'Propose' } } }],
     ['paused', { operator: { delayMs: 0, heldBy: 'paused' } }],
   ])('the operator leaves it to a person: %s', (why, changes) => {
     expect(planNewDisk(factsWith(changes))).toEqual(refusal(why));
     expect(planNewDisk(factsWith({ ...changes, ...PERSON })).kind).toBe('Decide');
+  });
+
+  test('a disk counts as read if it was read before the operator restarted', () => {
+    const facts = factsWith({ third: { timelines: undefined } });
+    const identities = facts.view.identities.map((each) => ({ ...each, dataDirectory: '/data' }));
+    expect(planNewDisk({ ...facts, view: { ...facts.view, identities } }).kind).toBe('Decide');
   });
 
   test('a node that has long been down, or a few of very many, hold nothing back', () => {

@@ -73,6 +73,17 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
   return isUnread && status.timelines?.total === 0 && !wasEmpty;
 }
 
+/**
+ * Whether the status shows that the safekeeper has ever responded. If not, its disk may have timelines of which the operator knows nothing.
+ * `hadTimelines` cannot tell, because it is also set when a person states the safekeeper's id.
+ */
+export function wasEverRead({ status, identities }: ClusterView, id: number): boolean {
+  return (
+    status.safekeepers?.find((each) => each.id === id)?.timelines !== undefined ||
+    identities.find((each) => each.id === id)?.dataDirectory !== undefined
+  );
+}
+
 /** Why the state of the pods forbids an eviction now, as `status.maintenance` reports it. */
 export type Hold = Pick<Maintenance, 'message' | 'needed'>;
 

@@ -3,7 +3,7 @@ import { EMPTY_CLAIM_LENGTH_MAX, type NewDisk } from '../../api/outages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { blockersOf } from '../disruptions/gate.ts';
-import { objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
+import { objectionTo, wasEverRead, whyDiskStays } from '../disruptions/may-go.ts';
 import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
@@ -246,6 +246,8 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   if (home === undefined) return 'the volume is not bound to a node, so it can move with its pod';
   if (!podsOf(view, id).every(hasTemplate)) return 'its pod has no StatefulSet or Deployment';
   if (view.spec.recovery.mode !== 'Automatic') return 'spec.recovery.mode is not Automatic';
+  if (!wasEverRead(view, id))
+    return 'the operator has never read this disk, so the disk may have a timeline that no other safekeeper has';
   if (isUnderWay(view.status.protection?.repair) && view.status.protection?.repair?.safekeeper !== id)
     return 'the repair of another safekeeper is under way';
   if (view.status.replacements?.some(({ copied, timelines }) => copied < timelines) === true)
