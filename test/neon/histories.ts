@@ -25,6 +25,9 @@ export interface History extends SiteOptions {
   readonly play: (site: Site) => Promise<void>;
 }
 
+/** Until the operator has read a timeline in trouble, and has stored what it found. */
+const READ_AGAIN_S = 70;
+
 function isSealed(site: Site, id: number, { timeline }: Branch): boolean {
   return existsSync(join(site.safekeeper(id).disk, site.neon.tenant, timeline, SEAL_FILE_NAME));
 }
@@ -203,6 +206,45 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       await site.neon.startPageserver();
       if (site.mode === 'Protected') site.check(isSealed(site, 3, branch), 'the branch is not sealed');
       const starting = branch.start().catch(() => undefined);
+      await Promise.race([starting, sleep(15)]);
+      await first!.start();
+      await starting;
+    },
+  },
+
+  'a safekeeper forgets its commit position, and then gets the same old snapshot twice': {
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      const [first, second, third] = IDS.map((id) => site.safekeeper(id));
+      const untilSeen = (what: string, holds: (replica) => boolean) =>
+        until(what, async () => {
+          const { replicas } = (await site.kubernetes!.timelineObject(main.timeline)).status;
+          return holds(replicas[2]);
+        });
+      await main.warmUp();
+      await neon.killPageserver();
+      second!.cutFromComputes();
+      await main.commits();
+      const snapshot = third!.snapshot();
+      await main.commits();
+      await main.kill();
+      const { flush_lsn: end, commit_lsn: commit } = await main.replica(3);
+      await first!.stop();
+      await untilSeen('the last commits', ({ flushLsn }) => flushLsn === end);
+      await third!.stop();
+      await third!.start();
+      site.check((await main.replica(3)).commit_lsn !== commit, 'the safekeeper still knows its commit position');
+      await sleep(READ_AGAIN_S);
+      for (const time of ['first', 'second']) {
+        await third!.replaceDisk(snapshot);
+        await third!.start();
+        site.check(isSealed(site, 3, main), `the old replica can vote after the ${time} time`);
+        await sleep(READ_AGAIN_S);
+      }
+      second!.cutFromComputes(false);
+      await neon.startPageserver();
+      const starting = main.start().catch(() => undefined);
       await Promise.race([starting, sleep(15)]);
       await first!.start();
       await starting;
