@@ -126,6 +126,26 @@ async function rollBack(site: Site): Promise<void> {
   await untilLost(site);
 }
 
+/** All disks are lost, and a new compute writes a second history from the start of a branch. */
+async function startWithoutRows(site: Site): Promise<Branch> {
+  const branch = await used(site, 'branch');
+  await rest(site.main);
+  await restart(branch);
+  branch.isWriting = false;
+  await sleep(1);
+  await branch.untilIngested();
+  await strike(site, IDS);
+  await until('empty replicas', async () => (await Promise.all(IDS.map((id) => branch.replica(id)))).every(Boolean));
+  await untilLost(site);
+  await branch.kill();
+  await branch.start();
+  site.check((await branch.lostRows()).length > 0, 'the new compute has all rows');
+  await branch.sql('create table unread as select generate_series(1, 100000)');
+  const knowsOfIt = async () => (await site.kubernetes!.timelineObject(branch.timeline)).status.rescue?.foreignTerm;
+  if (site.kubernetes) await until('a plan with the other history', knowsOfIt);
+  return branch;
+}
+
 const isRefused = async ({ kubernetes }: Site, ...args: string[]) =>
   kubernetes === undefined || (await kubernetes.command(...args).catch(() => true));
 /** Counts whole replicas. `restore` may also have copied the end of a replica's WAL there. */
@@ -216,23 +236,7 @@ const RESCUES: Readonly<Record<string, History>> = {
   'all disks are lost, and a new compute starts on a branch without its rows': {
     mode: 'Operator',
     async play(site) {
-      const branch = await used(site, 'branch');
-      await rest(site.main);
-      await restart(branch);
-      branch.isWriting = false;
-      await sleep(1);
-      await branch.untilIngested();
-      await strike(site, IDS);
-      await until('empty replicas', async () =>
-        (await Promise.all(IDS.map((id) => branch.replica(id)))).every(Boolean),
-      );
-      await untilLost(site);
-      await branch.kill();
-      await branch.start();
-      site.check((await branch.lostRows()).length > 0, 'the new compute has all rows');
-      await branch.sql('create table unread as select generate_series(1, 100000)');
-      const knowsOfIt = async () => (await site.kubernetes!.timelineObject(branch.timeline)).status.rescue?.foreignTerm;
-      if (site.kubernetes) await until('a plan with the other history', knowsOfIt);
+      await startWithoutRows(site);
       await rescue(site, '--delete-outdated');
     },
   },
@@ -295,6 +299,32 @@ const RESCUES: Readonly<Record<string, History>> = {
       const hasPoint = async () =>
         parseLsn((await ask(`${PAGESERVER_URL}${main.path}`))?.last_record_lsn ?? '0/0')! >= point;
       site.check(await within(60, hasPoint), 'the pageserver cannot read the parent up to the branch point');
+    },
+  },
+
+  'a new compute starts on a branch without its rows, and all disks are lost again': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      const branch = await startWithoutRows(site);
+      const planOf = async () => (await site.kubernetes!.timelineObject(branch.timeline)).status.rescue;
+      await Promise.all(IDS.map((id) => site.safekeeper(id).replaceDisk()));
+      // The compute has all WAL of its history. If it refilled the empty disks, they would give it away.
+      for (const id of IDS) site.safekeeper(id).cutFromComputes();
+      await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+      await until('a plan for empty disks', async () => {
+        const plan = await planOf();
+        return plan?.absent.length === 0 && plan.deletes.length === 0;
+      });
+      await untilLost(site);
+      await rescue(site);
+      for (const id of IDS) site.safekeeper(id).cutFromComputes(false);
+      await within(60, async () => {
+        const { phase, compute } = await planOf();
+        return phase === 'Done' && compute !== undefined;
+      });
+      const { compute } = await planOf();
+      site.check(compute === undefined || compute === 'Foreign', `the compute is ${compute}`);
     },
   },
 

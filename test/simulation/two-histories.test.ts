@@ -486,3 +486,42 @@ test('WAL that the pageserver took before a rollback of two seconds does not vou
     await it.restartComputes(15);
     expect(world.resources.describe(it.timelines[0])).toContain('QuorumLost');
   }));
+
+test.each([
+  [1, 0],
+  [2, 0],
+  [1, 60],
+  [2, 60],
+])('compute %i on old disks is not taken over if they are lost too, in an outage of %i s', (starts, downS) =>
+  hour({ ...TYPICAL, timelines: 1, isProtected: false }, async (it) => {
+    const { world, pageserver } = it;
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    for (let start = 0; start < starts; start++) await it.restartComputes(10);
+    await world.pass(120);
+    await it.untilPlanned();
+    for (const each of world.inService) world.deletePod(each);
+    if (downS > 0) world.operator.start();
+    await world.pass(downS);
+    it.strike([1, 2, 3]);
+    await it.untilPlanned();
+    await it.decideUntilSafe();
+    await world.pass(30);
+    expect(pageserver.corrupted.size, it.describe()).toBe(0);
+  }),
+);
+
+test('a compute that one rescue has refused is refused by the next one too', () =>
+  hour({ ...TYPICAL, timelines: 1, isProtected: false }, async (it) => {
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.restartComputes(10);
+    await it.restartComputes(130);
+    await it.decideUntilSafe();
+    expect(it.entryOf(it.timelines[0]!)).toMatchObject({ compute: 'Foreign' });
+    it.strike([1, 2, 3]);
+    await it.untilPlanned();
+    await it.decideUntilSafe();
+    await it.world.pass(30);
+    expect(it.pageserver.corrupted.size, it.describe()).toBe(0);
+  }));

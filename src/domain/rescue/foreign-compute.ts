@@ -4,7 +4,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
 import type { Replica } from '../replicas/replica-state.ts';
-import type { Term, TermLsn } from '../term.ts';
+import { maxTerm, type Term, type TermLsn } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
@@ -18,6 +18,11 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   readonly pageserver: PageserverAnswer;
   /** Time in ms for which the pageserver's position has been the same. */
   readonly positionUnmovedMs: number;
+  /**
+   * A term whose compute must not go on, unless a replica shows that the term belongs to `baseline`. It is the latest term of two
+   * conflicting histories, or the term of a compute that the last rescue has refused.
+   */
+  readonly doubtedTerm?: Term | undefined;
 }
 
 /** If a replica's WAL has not grown for this long, its compute is assumed to have no more WAL to send to it. */
@@ -75,13 +80,25 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
 }
 
 /**
- * Carries over a term from the earlier plan: the term of a compute that has started on outdated replicas. The operator may be unable to
- * detect that compute a second time, because the compute's WAL grows, and so does not stay behind the pageserver. Returns undefined if the
- * pageserver has accepted WAL of that term since, or if no replica's last WAL is from that term any more.
+ * Like {@link foreignTermOf}, but also for a compute that the replicas no longer reveal. Its WAL may have grown past the pageserver's
+ * position, or its replicas may have been lost too, while the compute keeps running. `planned` is the term in the earlier plan. Of two
+ * terms, the result is the one whose compute is streaming, or else the later one.
  */
-export function earlierForeignTerm({ replicas, ingested }: Evidence, earlier: Term | undefined): Term | undefined {
-  const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier);
-  return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
+export function knownForeignTerm(input: Evidence, planned: Term | undefined): Term | undefined {
+  const shown = foreignTermOf(input);
+  const stored = planned ?? input.doubtedTerm;
+  if (stored === undefined || isAccepted(input, stored)) return shown;
+  if (shown === undefined) return stored;
+  const isStreaming = input.replicas.some(({ status }) => status?.term === shown && status.compute === 'Streaming');
+  return isStreaming ? shown : maxTerm(shown, stored);
+}
+
+/** Whether a replica shows that the term's WAL goes on: the pageserver has read it, or it belongs to the history that is kept. */
+function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
+  const logs = replicas.flatMap(({ status }) => status ?? []);
+  if (logs.some((log) => log.lastLogTerm === term && hasFed(log, ingested))) return true;
+  if (term !== doubtedTerm || baseline === undefined) return false;
+  return logs.some((log) => hasWal(log) && log.lastLogTerm >= term && relate(baseline, log).kind === 'Extension');
 }
 
 /**

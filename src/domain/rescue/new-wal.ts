@@ -77,9 +77,10 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   // The plan may be wrong that the compute of `foreignTerm` started on outdated replicas. If the pageserver advances, it accepts that
   // compute's WAL after all. An advance does not count if the pageserver has merely read the WAL of the rescue's source replica.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
-  const isBetter = ({ status }: Holder) =>
-    isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
-    (status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested));
+  const isAccepted = ({ status }: Holder) =>
+    status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested);
+  if (replicas.some(isAccepted)) return abandon(input, { ...rescue, foreignTerm: undefined });
+  const isBetter = ({ status }: Holder) => isBeyond(status, { lsn, foreignTerm }, input.baseline);
   const canFeed = ({ id, status }: Holder) =>
     input.managed.includes(id) &&
     isFromBeforeLoss(scene, status) &&

@@ -12,7 +12,7 @@ import { hasWal } from '../history/history.ts';
 import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
-import { earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
+import { knownForeignTerm } from './foreign-compute.ts';
 import type { PageserverCommit } from './pageserver.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond } from './seed.ts';
@@ -130,7 +130,7 @@ export interface RescuePlan {
   readonly readsPartialSegments: boolean;
   /** Whether a compute has written its term history to a replica since the loss. A compute cannot do that on a sealed replica. */
   readonly hasCompute: boolean;
-  /** See {@link foreignTermOf}. */
+  /** See {@link knownForeignTerm}. */
   readonly foreignTerm: Term | undefined;
   /** How many bytes of known commits before `lsn` have been replaced by other WAL. */
   readonly replacedBytes: bigint;
@@ -167,15 +167,16 @@ const RESCUED: ReadonlySet<string> = new Set([
 
 /**
  * Whether too few witnesses are left for a recovery, and at least one replica is known to be lost or bad. Unreachable
- * members alone call for no rescue.
+ * members alone call for no rescue. But an earlier plan with a `foreignTerm` stays while they are unreachable, because nothing else
+ * stores that term.
  */
-export function needsRescue({ plan, members, replicas }: Planned): boolean {
+export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
   return (
     'reason' in plan &&
     RESCUED.has(plan.reason) &&
     members !== undefined &&
     !hasWitnessBound(members, witnessesOf(replicas)) &&
-    replicas.some((replica) => !isWitness(replica) && !isUnheard(replica))
+    (earlier?.foreignTerm !== undefined || replicas.some((replica) => !isWitness(replica) && !isUnheard(replica)))
   );
 }
 
@@ -187,7 +188,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   const input = withoutMixedStorage(given);
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
-  const foreignTerm = foreignTermOf(input) ?? earlierForeignTerm(input, earlier?.foreignTerm);
+  const foreignTerm = knownForeignTerm(input, earlier?.foreignTerm);
   const committedLsn = furthestCommit(input, foreignTerm, earlier);
   const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
   const plan = {
@@ -213,7 +214,15 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   // be writing to that replica, so the id would keep changing. An id without `committedLsn` is safe here: the only decision left to a
   // person is to retire the timeline, and retiring deletes no WAL.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
-  return { ...plan, ...identify(input, bound, salt, earlier), refusal };
+  return { ...plan, ...identify(input, bound, withLastRescue(salt, baseline?.rescue), earlier), refusal };
+}
+
+/**
+ * `autoRescue` handles no annotation, so the id of its last rescue is added to the salt. Otherwise the next loss of an idle timeline would
+ * get the same id, and what is stored about the last rescue would be applied to the new one.
+ */
+function withLastRescue(salt: string, lastId = ''): string {
+  return salt.includes(lastId) ? salt : `${salt} ${lastId}`;
 }
 
 function withoutMixedStorage(input: RescueInput): RescueInput {

@@ -405,3 +405,30 @@ test('the commits of a compute on outdated replicas are counted across its terms
   expect(late.plan.id).toBe(early.plan.id);
   expect(foreignBytesOf(late.input, undefined)).toBe(0n);
 });
+
+describe('the term of a compute that has started on outdated replicas', () => {
+  const baseline = baselineOf(written(1_000, [3, 1]));
+  const other = written(1_500, [3, 1], [4, 800]);
+
+  test.each([
+    ['outlasts its replicas', LOST, 5n],
+    ['outlasts the replica of an earlier compute', other, 5n],
+    ['gives way to another compute that is writing', changed(other, { compute: 'Streaming' }), 4n],
+  ])('%s', (_name, first, expected) => {
+    const { input, plan } = situation({ ...ALL_LOST, 1: first }, { baseline });
+    expect(planRescue(input, '', { ...plan, foreignTerm: 5n }).foreignTerm).toBe(expected);
+  });
+
+  test('is a doubted term only until a replica shows that its history is kept', () => {
+    const lost = planRescue({ ...situation(ALL_LOST, { baseline }).input, doubtedTerm: 3n });
+    const { input } = situation({ ...ALL_LOST, 1: written(1_000, [3, 1]) }, { baseline });
+    expect(lost.foreignTerm).toBe(3n);
+    expect(planRescue({ ...input, doubtedTerm: 3n }, '', lost)).toMatchObject({ survivor: 1n, foreignTerm: undefined });
+  });
+});
+
+test('the same loss after an automatic rescue gets a new id', () => {
+  const baseline = baselineOf(written(1_000, [3, 1]));
+  const { input, plan } = situation(ALL_LOST, { baseline });
+  expect(planRescue({ ...input, baseline: { ...input.baseline!, rescue: plan.id } }).id).not.toBe(plan.id);
+});

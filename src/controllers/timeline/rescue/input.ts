@@ -68,6 +68,7 @@ export async function gatherInput(
     replaced: [...cluster.spec.replace.keys()],
     replicas: planned.replicas,
     baseline: historyFor(observed, planned, pageserver),
+    doubtedTerm: doubtedTermOf(observed, planned, pageserver),
     pageserver,
     lastCommit: lastCommitOf(observed.status.rescue),
     positionUnmovedMs: unmovedMs,
@@ -115,6 +116,16 @@ function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserv
   if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   return proposeHistory(planned.baseline, logs, pageserver);
+}
+
+/**
+ * See `RescueInput.doubtedTerm`. Only the pageserver can decide a conflict, so nothing is doubted while its position is unknown. A refused
+ * compute is assumed to run until another compute has committed on the seeds.
+ */
+function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
+  if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;
+  const hasRefused = rescue?.way === 'Pageserver' && rescue.phase === 'Done' && rescue.compute === 'Foreign';
+  return hasRefused && baseline?.endLsn === rescue.lsn ? rescue.foreignTerm : undefined;
 }
 
 export function pendingAnnotation({ object, status }: Observed): string | undefined {

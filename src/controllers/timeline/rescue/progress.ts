@@ -152,7 +152,10 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  const rescuing = { entry: isKept ? status.rescue : undefined };
+  // The next plan inherits `foreignTerm` from an abandoned rescue. Drop the term now that the loss is over, or the plan for a later loss
+  // would refuse a compute that has proved to be healthy.
+  const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
+  const rescuing = { entry: isKept ? result : undefined };
   const listens =
     rescue !== undefined &&
     awaitsCompute(rescue) &&

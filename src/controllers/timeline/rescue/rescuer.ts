@@ -96,8 +96,8 @@ export class Rescuer {
     const { cluster, rescue, status, record } = observed;
     const { members } = acted.planned;
     if (isUnderWay(rescue)) return { ...acted, rescuing: { entry: withoutObstacle(status.rescue), stage: 'Running' } };
-    if (acted.pending !== undefined || !needsRescue(acted.planned) || members === undefined)
-      return withResult(observed, acted);
+    const isNeeded = needsRescue(acted.planned, earlierPlanOf(status.rescue));
+    if (acted.pending !== undefined || !isNeeded || members === undefined) return withResult(observed, acted);
     const reading = readPageserver(observed);
     const answer = reading?.answer;
     // Make no plan yet if the replicas were not compared with the pageserver's current position, because the position has changed or was
@@ -242,11 +242,14 @@ function entryOf(
   times: NonNullable<RescueEntry['times']>,
 ): RescueEntry {
   const { pageserver, ancestry } = input;
+  const { foreignTerm, walForeignBytes = 0 } = observed.status.rescue ?? {};
+  // The replicas on which the bytes were counted may have been lost since.
+  const countedBytes = foreignTerm !== undefined && foreignTerm === plan.foreignTerm?.toString() ? walForeignBytes : 0;
   return {
     ...planEntry(plan),
     phase: 'Planned',
     times,
-    walForeignBytes: toCount(foreignBytesOf(input, plan.foreignTerm)) || undefined,
+    walForeignBytes: Math.max(countedBytes, toCount(foreignBytesOf(input, plan.foreignTerm))) || undefined,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),

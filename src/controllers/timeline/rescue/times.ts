@@ -17,8 +17,10 @@ export async function findTimes(
   signal: AbortSignal,
 ): Promise<NonNullable<RescueEntry['times']>> {
   const { pageserver, baseline } = input;
-  const stored =
-    status.rescue?.id === plan.id && status.rescue.lsn === formatLsn(plan.lsn) ? status.rescue.times : undefined;
+  const { rescue } = status;
+  // An abandoned rescue can have the same id, but its times may be those of an earlier loss.
+  const isSame = rescue?.phase === 'Planned' && rescue.id === plan.id && rescue.lsn === formatLsn(plan.lsn);
+  const stored = isSame ? rescue.times : undefined;
   if (stored?.pageserverStarted !== undefined) return stored;
   const ask = async (at: Lsn, timeoutMs?: number) => {
     if (pageserver.kind !== 'Position') return undefined;
