@@ -40,7 +40,9 @@ export class RefillProof {
   private readonly running: Promise<unknown>;
   /** Why each peer was not reached, by its URL. The reason is undefined while the first request is under way. */
   private readonly unreached = new Map<string, string | undefined>();
-  private reached = 0;
+  /** When the last attempt began, by the peer's URL. */
+  private readonly askedAtMs = new Map<string, number>();
+  private readonly reached = new Set<string>();
   private stream: Promise<void> | undefined;
   private streams = false;
   private streamProblem: string | undefined;
@@ -57,34 +59,46 @@ export class RefillProof {
   async finish(): Promise<RestoreReport['proof']> {
     const { clock } = this.options;
     this.retries.abort();
-    await Promise.race([this.running, clock.sleep(GRACE_MS, this.stop.signal).catch(() => undefined)]);
+    // `restore` often ends just after a peer has returned. If the last attempt has hung, it may be from before that return, so ask again.
+    const stale = [...this.unreached.keys()].filter(
+      (url) => clock.monotonicMs() - (this.askedAtMs.get(url) ?? Infinity) > GRACE_MS,
+    );
+    const running = Promise.all([this.running, ...stale.map((url) => this.attempt(url))]);
+    await Promise.race([running, clock.sleep(GRACE_MS, this.stop.signal).catch(() => undefined)]);
     this.stop.abort();
-    await this.running;
+    await running;
     const silence = clock.monotonicMs() - this.startedMs >= SILENCE_MS ? 'it did not respond' : undefined;
     const unreached = [...this.unreached].flatMap(([url, problem = silence]) =>
       problem === undefined ? [] : { url, problem },
     );
-    const { reached, streams, streamProblem } = this;
+    const { streams, streamProblem } = this;
+    const reached = this.reached.size;
     return reached + unreached.length === 0
       ? undefined
       : { reached, unreached: unreached.slice(0, UNREACHED_MAX), streams, streamProblem };
   }
 
   private async reach(url: string): Promise<void> {
-    const { clock, onProblem } = this.options;
     this.unreached.set(url, undefined);
     while (!this.retries.signal.aborted) {
-      try {
-        return await this.read(url);
-      } catch (error) {
-        if (this.stop.signal.aborted) return;
-        if (error instanceof Failure && error.reason === 'CredentialsInvalid') {
-          this.unreached.delete(url);
-          return onProblem(describeError(error));
-        }
-        this.unreached.set(url, shorten(error));
-        await clock.sleep(RETRY_MS, this.retries.signal).catch(() => undefined);
-      }
+      await this.attempt(url);
+      if (!this.unreached.has(url)) return;
+      await this.options.clock.sleep(RETRY_MS, this.retries.signal).catch(() => undefined);
+    }
+  }
+
+  /** Never rejects. */
+  private async attempt(url: string): Promise<void> {
+    const { clock, onProblem } = this.options;
+    this.askedAtMs.set(url, clock.monotonicMs());
+    try {
+      await this.read(url);
+    } catch (error) {
+      if (this.stop.signal.aborted || !this.unreached.has(url)) return;
+      if (error instanceof Failure && error.reason === 'CredentialsInvalid') {
+        this.unreached.delete(url);
+        onProblem(describeError(error));
+      } else this.unreached.set(url, shorten(error));
     }
   }
 
@@ -100,7 +114,7 @@ export class RefillProof {
       break;
     }
     this.unreached.delete(url);
-    if (isPeer) this.reached++;
+    if (isPeer) this.reached.add(url);
     if (timelines.length > 0) await (this.stream ??= this.tryStream(new WalClient({ http, url }), timelines));
   }
 
