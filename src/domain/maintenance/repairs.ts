@@ -140,17 +140,20 @@ function awaitsDecision(
 }
 
 /**
- * Whether the timeline has lost its quorum, and safekeeper `id` has the timeline's only hollow replica. Restarting `id` is then safe. Only
- * the vote of the hollow replica could lose commits, and a stopped safekeeper cannot vote.
+ * Whether the timeline has lost its quorum, and safekeeper `id` has a hollow replica that may stop. A stopped safekeeper cannot vote, so
+ * the restart is safe in two cases:
+ * - No rescue has begun, and this is the only hollow replica. Only its vote could lose commits.
+ * - A rescue waits to replace the intact replica with a seed. The pageserver has uploaded all WAL that is kept by then.
  */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,
   id: SafekeeperId,
   isUp: (id: SafekeeperId) => boolean,
 ): boolean {
-  const { witnesses = [], having = [], rescue } = record.verdict ?? {};
-  if (!hasNoQuorum(record) || rescue !== undefined || witnesses.length === 0 || witnesses.includes(id)) return false;
-  return having.includes(id) && mayPause(record, (each) => each !== id && isUp(each), [id]);
+  const { witnesses = [], having = [], rescue, repair, seed } = record.verdict ?? {};
+  if (!hasNoQuorum(record) || witnesses.length === 0 || witnesses.includes(id) || !having.includes(id)) return false;
+  if (rescue !== undefined) return seed !== undefined && witnesses.some((each) => each === repair && isUp(each));
+  return mayPause(record, (each) => each !== id && isUp(each), [id]);
 }
 
 /**
