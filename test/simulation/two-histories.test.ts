@@ -492,6 +492,7 @@ test.each([
   [2, 0],
   [1, 60],
   [2, 60],
+  [2, 600],
 ])('compute %i on old disks is not taken over if they are lost too, in an outage of %i s', (starts, downS) =>
   hour({ ...TYPICAL, timelines: 1, isProtected: false }, async (it) => {
     const { world, pageserver } = it;
@@ -503,6 +504,8 @@ test.each([
     for (const each of world.inService) world.deletePod(each);
     if (downS > 0) world.operator.start();
     await world.pass(downS);
+    expect(it.entryOf(it.timelines[0]!)?.foreignTerm, it.describe()).toBeDefined();
+    if (downS > 60) expect(it.describe()).toContain('Bring them back');
     it.strike([1, 2, 3]);
     await it.untilPlanned();
     await it.decideUntilSafe();
