@@ -4,7 +4,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
 import type { Replica } from '../replicas/replica-state.ts';
-import { maxTerm, type Term, type TermLsn } from '../term.ts';
+import type { Term, TermLsn } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
@@ -81,16 +81,12 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
 
 /**
  * Like {@link foreignTermOf}, but also for a compute that the replicas no longer reveal. Its WAL may have grown past the pageserver's
- * position, or its replicas may have been lost too, while the compute keeps running. `planned` is the term in the earlier plan. Of two
- * terms, the result is the one whose compute is streaming, or else the later one.
+ * position, or its replicas may have been lost too, while the compute keeps running. `planned` is the term in the earlier plan. A term
+ * that the replicas reveal wins even if it is lower, because terms start over on empty disks.
  */
 export function knownForeignTerm(input: Evidence, planned: Term | undefined): Term | undefined {
-  const shown = foreignTermOf(input);
   const stored = planned ?? input.doubtedTerm;
-  if (stored === undefined || isAccepted(input, stored)) return shown;
-  if (shown === undefined) return stored;
-  const isStreaming = input.replicas.some(({ status }) => status?.term === shown && status.compute === 'Streaming');
-  return isStreaming ? shown : maxTerm(shown, stored);
+  return foreignTermOf(input) ?? (stored === undefined || isAccepted(input, stored) ? undefined : stored);
 }
 
 /** Whether a replica shows that the term's WAL goes on: the pageserver has read it, or it belongs to the history that is kept. */

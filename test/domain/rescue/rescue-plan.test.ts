@@ -412,8 +412,7 @@ describe('the term of a compute that has started on outdated replicas', () => {
 
   test.each([
     ['outlasts its replicas', LOST, 5n],
-    ['outlasts the replica of an earlier compute', other, 5n],
-    ['gives way to another compute that is writing', changed(other, { compute: 'Streaming' }), 4n],
+    ['gives way to a term that a replica reveals', other, 4n],
   ])('%s', (_name, first, expected) => {
     const { input, plan } = situation({ ...ALL_LOST, 1: first }, { baseline });
     expect(planRescue(input, '', { ...plan, foreignTerm: 5n }).foreignTerm).toBe(expected);
