@@ -230,18 +230,20 @@ function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObst
 }
 
 function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['DirectoryInTheWay']): RescueObstacle {
+  const aboutCompute =
+    compute === undefined
+      ? ''
+      : `A compute that ${compute.writes ? 'writes WAL that the rescue gives up' : 'sends no WAL'} would create the replica again before the rescue can copy it. ${stopCompute(compute.timelineId)}`;
   const first = beforeStop([own], MOVE_IN_PLACE);
   if (first !== undefined)
     return {
-      problem: `Safekeeper ${own.id} has a directory of this timeline, which can be moved away only during a restart. ${first.text}.`,
+      problem: `${aboutCompute}Safekeeper ${own.id} has a directory of this timeline, which can be moved away only during a restart. ${first.text}.`,
       action: first.action,
     };
   const ids = (beforeStop(alike, MOVE_IN_PLACE) === undefined ? alike : [own]).map(({ id }) => id);
   const who = ids.length === 1 ? `Safekeeper ${own.id} has` : `Each of ${nameAll('safekeeper', ids)} has`;
   const parts = [
-    compute === undefined
-      ? ''
-      : `A compute that ${compute.writes ? 'writes WAL that the rescue gives up' : 'sends no WAL'} would create the replica again before the rescue can copy it. ${stopCompute(compute.timelineId)}`,
+    aboutCompute,
     `${who} a directory of this timeline, and no restore container with which the operator could move it away. `,
     ids.length === 1
       ? ''
