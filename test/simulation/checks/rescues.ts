@@ -213,6 +213,14 @@ export class RescueChecks {
     if (rescue === undefined || rescue.stage === 'Done') return;
     // A replica from quarantine may have more than the seeds, so that the rescue begins again.
     if (!FINAL.has(entry.phase)) return void (rescue.stage = 'Begun');
+    // Until it copies its survivor, a rescue changes no replica's term or WAL, and so cannot cause an election.
+    if (
+      rescue.stage === 'Begun' &&
+      before?.phase === 'Uploading' &&
+      entry.phase === 'Copying' &&
+      rescue.compute?.hasPanicked
+    )
+      rescue.compute = undefined;
     if (rescue.stage === 'Begun') this.accept(timeline, entry);
     rescue.stage = entry.phase === 'Done' ? 'Done' : 'Final';
     if (entry.phase !== 'Done') return;
