@@ -20,7 +20,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     if (refill !== undefined) return refill;
     const remainingMs = probationMs(input, members, replicas, hollow);
     if (remainingMs > 0 && remainingMs < Infinity) {
-      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It has as much WAL as the others, and is checked again when the grace period ends.`;
+      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It may have caught up with the others, and is checked again when the grace period ends.`;
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
