@@ -2184,6 +2184,9 @@ spec:
                             maxItems: 128
                             type: array
                             x-kubernetes-list-type: atomic
+                          hadOutdatedVoters:
+                            description: Whether a compute could have started on outdated replicas since these timelines last had a quorum.
+                            type: boolean
                           hasMoved:
                             description: Whether the safekeepers that take the place of the replaced members have received these timelines.
                             type: boolean

@@ -37,6 +37,9 @@ export const memberFactsSchema = z.object({
   needsSeeds: flag()
     .describe('Whether a rescue that creates seeds (new replicas without WAL) is planned or under way.')
     .optional(),
+  hadOutdatedVoters: flag()
+    .describe('Whether a compute could have started on outdated replicas since these timelines last had a quorum.')
+    .optional(),
   hollow: ids('Members whose replicas are hollow: they lack WAL that they once had.'),
   damaged: ids('Members whose replicas are damaged: WAL files are missing or have wrong bytes.'),
   replaced: ids('Members that were replaced, or are being replaced.'),
@@ -87,7 +90,14 @@ export const recordsSchema = z
   );
 
 const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
-const FLAGS = ['isConfigured', 'isDeletedAtController', 'needsSeeds', 'hasMoved', 'computeHasList'] as const;
+const FLAGS = [
+  'isConfigured',
+  'isDeletedAtController',
+  'needsSeeds',
+  'hadOutdatedVoters',
+  'hasMoved',
+  'computeHasList',
+] as const;
 
 export function memberFactsEntry(memberFacts: MemberFacts): MemberFactsEntry {
   return {

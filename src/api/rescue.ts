@@ -142,6 +142,12 @@ export const rescueSchema = z
           'last commit in that WAL. Only terms and LSNs then say that the replica and the pageserver have the same history.',
       )
       .optional(),
+    refusesUnseenCompute: flag()
+      .describe(
+        'True in a plan that lets a running compute continue only if the operator has seen its term. Any other compute may have ' +
+          'started on outdated replicas.',
+      )
+      .optional(),
     restarts: ids().describe('Members whose pods the rescue will restart.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(

@@ -294,6 +294,12 @@ export const timelineStatusSchema = z
     isDeletedAtController: flag()
       .describe('True once the storage controller has reported that the timeline was deleted.')
       .optional(),
+    hadOutdatedVoters: flag()
+      .describe(
+        'True if a compute could have started on outdated replicas since the timeline last had a quorum. A rescue then lets a ' +
+          'running compute continue only if the operator has seen its term.',
+      )
+      .optional(),
     advice: z
       .object({
         text: message().describe('What to do.'),

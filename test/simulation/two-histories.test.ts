@@ -528,3 +528,28 @@ test('a compute that one rescue has refused is refused by the next one too', () 
     await it.world.pass(30);
     expect(it.pageserver.corrupted.size, it.describe()).toBe(0);
   }));
+
+test.each([
+  ['runs', 'None'],
+  ['is down', 'All'],
+] as const)('a compute on old disks that no plan has stored is not taken over: the operator %s', (state, inventory) =>
+  hour({ ...TYPICAL, timelines: 1, isProtected: false, inventory }, async (it) => {
+    const { world, pageserver } = it;
+    await it.stopComputes();
+    await world.pass(200);
+    if (state === 'is down') world.operator.kill();
+    it.strike([1, 2, 3], 'Snapshot');
+    // The first compute repeats the term of the baseline, at the same LSN.
+    await it.restartComputes(10);
+    await it.restartComputes(130);
+    it.strike([1, 2, 3]);
+    world.operator.start();
+    await world.pass(30);
+    world.resources.edit({ inventory: { timelines: 'All' } });
+    await it.untilPlanned();
+    await it.decideUntilSafe();
+    await world.pass(30);
+    expect(pageserver.corrupted.size, it.describe()).toBe(0);
+    expect(it.entryOf(it.timelines[0]!)).toMatchObject({ compute: 'Foreign' });
+  }),
+);

@@ -615,6 +615,10 @@ spec:
                   maxLength: 20
                   pattern: ^[0-9]+$
                   type: string
+                hadOutdatedVoters:
+                  description: True if a compute could have started on outdated replicas since the timeline last had a quorum. A rescue
+                    then lets a running compute continue only if the operator has seen its term.
+                  type: boolean
                 history:
                   description: The last recoveries, newest first.
                   items:
@@ -1239,6 +1243,10 @@ spec:
                         - PodNotRestartable
                         - BranchPointLost
                       type: string
+                    refusesUnseenCompute:
+                      description: True in a plan that lets a running compute continue only if the operator has seen its term. Any other
+                        compute may have started on outdated replicas.
+                      type: boolean
                     remoteLsn:
                       description: End of the later WAL that remote storage has; 0/0 if it has none. Absent while no safekeeper has been able
                         to check.

@@ -84,7 +84,7 @@ function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Parti
   if (compute === 'Stuck')
     return 'rescued, but the compute does not send its WAL. The newest rows may exist only in its cache: save them with pg_dump, then restart it.';
   if (foreignTerm !== undefined)
-    return 'rescued. A compute has written another history, which the rescued timeline lacks. If that compute still runs, save its new rows with pg_dump, then restart it.';
+    return 'rescued. A compute may have written another history, which the rescued timeline lacks. If that compute still runs, save its new rows with pg_dump, then restart it.';
   if (compute === 'Started')
     return `rescued. A compute has connected. ${walLostBytes > 0 ? 'A compute that has been running since before the loss resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it.`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart computes that hang at startup.';

@@ -39,6 +39,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
     needsSeeds: needsSeeds(parsed.value.rescue),
+    hadOutdatedVoters: parsed.value.hadOutdatedVoters ?? false,
     hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
     damaged: parseIds(idsOf(({ state, wasDamaged }) => state === 'Damaged' || wasDamaged === true)),
     replaced: parseIds(replacement?.safekeepers),
@@ -69,6 +70,7 @@ export function factEntries(
       isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
     deletedOn: entry(memberFacts.deletedOn),
     isDeletedAtController: memberFacts.isDeletedAtController || undefined,
+    hadOutdatedVoters: memberFacts.hadOutdatedVoters || undefined,
     baseline: baseline === undefined ? undefined : baselineEntry(baseline),
   };
 }
@@ -126,7 +128,13 @@ export function withWarnings(facts: Facts, { memberFacts: other, positions }: Fa
   const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
   const base = other.replaced.length > stored.replaced.length ? other : stored;
   return {
-    memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
+    memberFacts: {
+      ...base,
+      deletedOn: both('deletedOn'),
+      hollow: both('hollow'),
+      damaged: both('damaged'),
+      hadOutdatedVoters: stored.hadOutdatedVoters || other.hadOutdatedVoters,
+    },
     // If the cluster's status names hollow replicas, take the WAL positions from the cluster's status alone. Those positions show which WAL
     // the hollow replicas lack.
     positions:

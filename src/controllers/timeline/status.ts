@@ -191,7 +191,14 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     status.observedGeneration,
     isTransientProgress ? undefined : status.state,
     status.redundancy,
-    [status.members, status.holders, status.deletedOn, status.isDeletedAtController, status.remedy],
+    [
+      status.members,
+      status.holders,
+      status.deletedOn,
+      status.isDeletedAtController,
+      status.hadOutdatedVoters,
+      status.remedy,
+    ],
     status.replicas?.map(({ safekeeperId, state, generation, lostSince, processStartedAt }) => [
       safekeeperId,
       state,

@@ -5,11 +5,11 @@ import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../hi
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
-import { INVALID_GENERATION } from '../membership.ts';
+import { areMajority, INVALID_GENERATION } from '../membership.ts';
 import type { RecordedReplica } from '../observation.ts';
 import type { Plan, PlanInput } from '../recovery/plan.ts';
 import { isSurvivorDecision } from '../recovery/proposal.ts';
-import { witnessesOf } from '../recovery/recovery-intent.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import type { Ingested } from '../history/ingested.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
@@ -41,6 +41,11 @@ export interface MemberFacts {
    * does not mean that the timeline was deleted.
    */
   readonly needsSeeds: boolean;
+  /**
+   * Whether a new compute could have started on outdated replicas since the timeline last had a quorum. That compute may keep running after
+   * those replicas are lost too, and the operator may never have seen it.
+   */
+  readonly hadOutdatedVoters: boolean;
   /** The members whose replica was hollow when its state was last known. `damaged` is the same for damaged replicas. */
   readonly hollow: Ids;
   readonly damaged: Ids;
@@ -75,6 +80,7 @@ export const NO_MEMBER_FACTS: MemberFacts = {
   deletedOn: [],
   isDeletedAtController: false,
   needsSeeds: false,
+  hadOutdatedVoters: false,
   hollow: [],
   damaged: [],
   replaced: [],
@@ -130,9 +136,21 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     isConfigured: hasGeneration || (before.isConfigured && !isWhole),
     deletedOn,
     isDeletedAtController: before.isDeletedAtController && deletedOn.length > 0,
+    hadOutdatedVoters: hadOutdatedVoters(before, members, replicas),
     hollow: still('Hollow', before.hollow),
     damaged: still('Damaged', before.damaged),
   };
+}
+
+/** See `MemberFacts.hadOutdatedVoters`. Seeds alone do not clear it, because a compute can reach them long after the rescue has ended. */
+function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
+  if (members === undefined) return before.hadOutdatedVoters;
+  const written = replicas.filter(({ status }) => status !== undefined && hasWal(status));
+  if (hasWitnessBound(members, witnessesOf(written))) return false;
+  const voters = replicas.flatMap(({ id, status }) => (status === undefined ? [] : id));
+  return (
+    before.hadOutdatedVoters || (areMajority(voters, members.sets) && written.some(({ state }) => state === 'Hollow'))
+  );
 }
 
 /**

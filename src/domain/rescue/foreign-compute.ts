@@ -29,11 +29,12 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
 export const REFILL_STALL_MS = 5_000;
 
 /**
- * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of three signs reveals
+ * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of four signs reveals
  * such a compute:
  * - The compute's WAL contradicts the baseline.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
+ * - The compute's term history shows that it was elected without known commits, by replicas that have been lost since.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
@@ -58,8 +59,22 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     !beginsEarlier(log, baseline) &&
     !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
   // If several computes have started on outdated replicas, return the term of the latest. Only that compute can still be running.
-  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)))
-    ?.lastLogTerm;
+  const writing = latestOf(
+    logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)),
+  );
+  return writing?.lastLogTerm ?? termFromLostVoters(input);
+}
+
+/**
+ * The term of a compute whose election lacked commits of the baseline, and whose WAL no replica has. A running compute writes its term
+ * history to every replica that it reaches, even to an empty one. The first term is ignored: it marks where the timeline's WAL begins.
+ */
+function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined {
+  if (baseline === undefined) return undefined;
+  const logs = replicas.flatMap(({ status }) => status ?? []);
+  const lacksCommits = ({ term, lsn }: TermLsn) =>
+    term > baseline.term && lsn < baseline.endLsn && logs.every(({ flushLsn }) => flushLsn < lsn);
+  return logs.find(({ termHistory = [] }) => termHistory.slice(1).some(lacksCommits))?.termHistory?.at(-1)?.term;
 }
 
 /**

@@ -73,6 +73,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    * begins within them, so they must not be dropped.
    */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
+  /** See `MemberFacts.hadOutdatedVoters`. */
+  readonly hadOutdatedVoters?: boolean | undefined;
   readonly ancestry?: Ancestry | undefined;
   /** A person's decision from the annotation `safekeeper.dev/rescue`. Undefined once the operator has marked that value as handled. */
   readonly decision?: { readonly id: string; readonly order: RescueOrder } | undefined;

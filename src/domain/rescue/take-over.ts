@@ -223,15 +223,15 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
   if (mayHaveSeeds(rescue) && statuses.some((status) => hasGoneOn(status, rescue))) return undefined;
-  const shown = foreignTermOf(input);
-  const foreignTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
-  const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
-  const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
   const writers = [
     ...statuses.map(({ termHistory, lastLogTerm }) => termHistory?.at(-1)?.term ?? lastLogTerm),
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...realTermsOf(input.baseline),
   ];
+  const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
+  const shown = unseenTermOf(input, found, [...writers, rescue.term]) ?? foreignTermOf(input);
+  const foreignTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
+  const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
   // Never enter `foreignTerm` in the seeds' term history. Its compute started on outdated replicas, and can win an election on them. If
   // that compute found its own term on the seeds, it would assume that they continue its WAL, and send them WAL of the wrong history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
@@ -242,6 +242,14 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
+}
+
+/**
+ * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it. Its
+ * WAL cannot be compared before the pageserver reads it, so the rescue treats the compute as foreign.
+ */
+function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, known: readonly Term[]) {
+  return hadOutdatedVoters === true && found !== undefined && known.every((term) => term < found) ? found : undefined;
 }
 
 /**

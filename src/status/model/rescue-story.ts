@@ -168,6 +168,8 @@ function whatIsUnknown(entry: RescueEntry) {
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
+    entry.refusesUnseenCompute === true &&
+      'whether a compute that the operator has not seen has started on the outdated replicas: it cannot continue, and its commits are lost',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
       'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',

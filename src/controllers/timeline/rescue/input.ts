@@ -69,6 +69,7 @@ export async function gatherInput(
     replicas: planned.replicas,
     baseline: historyFor(observed, planned, pageserver),
     doubtedTerm: doubtedTermOf(observed, planned, pageserver),
+    hadOutdatedVoters: observed.record.memberFacts.hadOutdatedVoters,
     pageserver,
     lastCommit: lastCommitOf(observed.status.rescue),
     positionUnmovedMs: unmovedMs,

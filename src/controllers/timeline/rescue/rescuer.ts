@@ -252,6 +252,7 @@ function entryOf(
     walForeignBytes: Math.max(countedBytes, toCount(foreignBytesOf(input, plan.foreignTerm))) || undefined,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
+    refusesUnseenCompute: (plan.survivor === undefined && input.hadOutdatedVoters === true) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:
