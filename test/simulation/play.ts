@@ -1,5 +1,6 @@
 import { checkAgreement } from './checks/agreement.ts';
 import type { Assumption } from './checks/findings.ts';
+import { gradeOf } from './checks/grades.ts';
 import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
@@ -281,8 +282,9 @@ class Game {
     return Promise.race([request, world.pass(pause === 'write' ? 12 : PAUSE_MAX_S)]);
   }
 
+  /** A history goes on after a second best, which could otherwise hide harm or a dead end. */
   get hasFailed(): boolean {
-    return this.referee.findings.failures.size > 0;
+    return [...this.referee.findings.failures.keys()].some((kind) => gradeOf(kind) !== 'Second best');
   }
 
   private tell(what: string): void {

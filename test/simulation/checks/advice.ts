@@ -111,6 +111,7 @@ export class AdviceChecks {
     if (!PRECAUTION.test(name)) incident.pieces.push(name);
     if (countPieces(incident.pieces) > PIECES_MAX + Math.max(0, incident.faults - 1))
       this.add('an incident takes too much advice', incident.pieces.join('; '));
+    if (incident.pieces.length > 10 * PIECES_MAX) this.add('advice does not help', incident.pieces.join('; '));
     await follow();
     await world.pass(2);
     const isStopped = ({ process, initContainer }: Safekeeper) => !process && !initContainer;

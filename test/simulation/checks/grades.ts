@@ -31,6 +31,7 @@ const DEAD_ENDS = new Set([
 const SECOND_BEST = new Set([
   'an incident takes too much advice',
   'a rescue leaves WAL that its plan has named',
+  'a replica that only lags has to be repaired',
   'a rescue ends in its last resort',
 ]);
 

@@ -77,9 +77,22 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
-  if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
+  const laggingCount = neon.liveTimelines.filter((each) => lagsAfterLoss(world, each)).length;
+  if (resources.status.state === 'ReplicaHollow' && degraded > 0 && degraded <= laggingCount)
+    yield { kind: 'a replica that only lags has to be repaired', detail, assuming };
+  else if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
   else if (resources.status.protection?.outages?.length) yield { kind: 'an outage outlasts its cause', detail };
+}
+
+/** A person has accepted a loss, a member lacks commits that were kept, and no compute sends them. The advised repair still has to help. */
+function lagsAfterLoss({ neon }: World, timeline: Timeline): boolean {
+  const logs = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log ?? []);
+  return (
+    timeline.hasAcceptedLoss &&
+    !timeline.compute &&
+    logs.some((log) => timeline.heldIn(log) < timeline.acknowledged.end)
+  );
 }
 
 /** What it owes beside a pageserver, once a person has followed its advice and agrees to every plan. */
