@@ -133,9 +133,9 @@ class Game {
     if (this.hasFailed) return;
     await world.within(HEALING_S, () => this.referee.isWatching);
     await this.expectRest();
-    const toldCount = this.story.length;
+    const [toldCount, atRest] = [this.story.length, this.outcome()];
     await this.expectHealing();
-    if (this.story.length > toldCount) await this.expectRest();
+    if (this.story.length > toldCount || this.outcome() !== atRest) await this.expectRest();
     await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;
