@@ -14,7 +14,7 @@ import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
 import type { RescueInput } from '../../../domain/rescue/rescue-plan.ts';
 import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
-import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
+import { borrowedBy, isRelay, isSeed } from '../../../domain/rescue/seed.ts';
 import { readProcess } from '../../access/connection/safekeeper-handle.ts';
 import type { MembershipAnswer } from '../../state/tracking.ts';
 import { byteReaderOf } from '../pageserver-commits.ts';
@@ -110,7 +110,11 @@ export async function findRemoteWal(
   const isOther = (status: ReplicaStatus) =>
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
-  const replicas = answersOf(observation).filter(({ status }) => !isOther(status));
+  const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
+  // Once the rescue has created its seed for this search, ask only that seed. An old replica's own file would hide the remote segment.
+  const start = { lsn: pageserver.lowestLsn, relayUntilLsn: undefined };
+  const seeds = observed.rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
+  const replicas = seeds.length > 0 ? seeds : fitting;
   const end = replicas
     .map(({ status }) => (hasWal(status) ? status.flushLsn : INVALID_LSN))
     .reduce(maxLsn, pageserver.lowestLsn);
