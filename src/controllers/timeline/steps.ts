@@ -79,9 +79,9 @@ export interface Rescuing {
   readonly notes?: RescueNotes;
   /**
    * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need a pod's restart. Other rescues then delay
-   * their restarts, so that one restart serves them all.
+   * their restarts, so that one restart serves them all. `Resuming` means that a compute may be committing on the seeds already.
    */
-  readonly stage?: 'Preparing' | 'Running';
+  readonly stage?: 'Preparing' | 'Resuming' | 'Running';
   /** The member whose pod is being restarted for the rescue. */
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */

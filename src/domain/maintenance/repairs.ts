@@ -63,6 +63,7 @@ export function findRepairs(
     (isForRescue(id) &&
       hasNoQuorum(record) &&
       !isBeingCopied(record) &&
+      !hasNeededSeed(record, id) &&
       (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, id, isUp))));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
@@ -162,6 +163,14 @@ function isHollowBesideSurvivor(
  */
 function isBeingCopied({ verdict }: JudgedTimeline): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'Pulling' || reason === 'Verifying') === true;
+}
+
+/** Whether a compute needs this safekeeper's seed to commit. Seeds count as a quorum only once the rescue has ended. */
+function hasNeededSeed({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
+  if (verdict?.rescue !== 'Resuming') return false;
+  const { having, sets } = verdict;
+  const others = having.filter((each) => each !== id);
+  return areMajority(having, sets) && !areMajority(others, sets);
 }
 
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {

@@ -65,8 +65,11 @@ export interface TimelineVerdict {
   readonly lostBranches?: LostBranches | undefined;
   /** The id of a rescue of this timeline's ancestor. Set only if that rescue has given up the WAL at this timeline's branch point. */
   readonly lostWith?: string | undefined;
-  /** The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart. */
-  readonly rescue?: 'Preparing' | 'Running' | undefined;
+  /**
+   * The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart, and
+   * `Resuming` that a compute may be committing on the seeds already.
+   */
+  readonly rescue?: 'Preparing' | 'Resuming' | 'Running' | undefined;
   /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
   /**

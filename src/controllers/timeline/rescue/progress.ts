@@ -130,7 +130,7 @@ export function inProgress(
     rescuing: {
       entry: { ...entry, ...(problem === undefined ? {} : stored(observed, problem)) },
       notes,
-      stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
+      stage: problem === undefined && !isLate ? stageOf(step, rescue) : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
       seedsOn: step.kind === 'Restart' ? step.seedsOn : undefined,
@@ -240,6 +240,11 @@ function awaitedRestart({ cluster }: Observed, step: RescueStep): SafekeeperId |
 
 function isOverdue(input: RescueInput, rescue: Rescue): boolean {
   return isOverlong(input, rescue) || (isUnderWay(rescue) && msInPhase(input, rescue) >= PHASE_MS_MAX);
+}
+
+function stageOf(step: RescueStep, rescue: Rescue): NonNullable<Rescuing['stage']> {
+  if (isPreparing(step, rescue)) return 'Preparing';
+  return rescue.phase === 'Resuming' ? 'Resuming' : 'Running';
 }
 
 /**
