@@ -193,6 +193,8 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
     steps: () => ['repeatTerm', 'calm'],
   },
+  slowDigests: { chance: 0.25, setup: () => ({ slowDigests: true }) },
+  appliedAgain: { chance: 0.03, suits: hasPageserver, steps: () => ['loseQuorum', 'deleteLostObject', 'applyAgain'] },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
@@ -213,7 +215,7 @@ export function historyOf(seed: number): History {
     const added = each.steps?.(random).map((kind): Step => [kind, choice, random.pick(PAUSES)]) ?? [];
     steps = steps.toSpliced(random.pick([0, random.between(0, steps.length)]), 0, ...added);
   }
-  return { seed, setup: { ...setup, slowDigests: streams.fork().chance(0.25) }, steps };
+  return { seed, setup, steps };
 }
 
 function faultsOf(seed: number): History {

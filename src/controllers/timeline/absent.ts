@@ -4,6 +4,8 @@ import { isDisappearing, judgeNeverComplete, mayForget } from '../../domain/memb
 import type { Plan } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
+import { sealsLeftIn } from '../access/discovery/lift-seals.ts';
 import { isOurs } from './objects.ts';
 import type { ReconcileContext } from './steps.ts';
 
@@ -36,6 +38,20 @@ export function outcomeIfAbsent(
     isWarned: ready?.status === 'False' && ready.reason === plan.reason,
   };
   return isDisappearing(replicas, deletion, grace) ? { kind: 'Deleting' } : undefined;
+}
+
+/**
+ * Whether safekeepers have had a timeline that the operator has never seen on any of them. That happens if the SafekeeperTimeline of a lost
+ * timeline is deleted and applied again. The pageserver's word alone is not enough, because it also has timelines on which no compute has
+ * run yet. So a pod must report a seal, or a person must have agreed to a rescue.
+ */
+export function wasForgotten({ cluster, record, timeline, rescue }: ReconcileContext): boolean {
+  if (record.wasSeen) return false;
+  const isSealed = [...cluster.safekeepers.keys()].some((id) => {
+    const pod = cluster.podOf(id);
+    return pod !== undefined && sealsLeftIn(pod).includes(timeline.timelineId);
+  });
+  return isUnderWay(rescue) || (isSealed && cluster.pageservers?.positions.ingested(timeline) !== undefined);
 }
 
 export function isGone(context: ReconcileContext, planned: Planned): boolean {

@@ -20,7 +20,7 @@ import { soundEnd } from '../../domain/history/history.ts';
 import { givenUpUploadsEnd } from '../../domain/rescue/remote-history.ts';
 import { withReplacedEnd } from '../../domain/history/baseline.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
-import { isGone, isNamed } from './absent.ts';
+import { isGone, isNamed, wasForgotten } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
 import { isRepairForbidden, judgeRepair } from './repair-outcome.ts';
@@ -50,8 +50,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const previous = record.verdict;
   const learned = learnMemberFacts(record.memberFacts, planned);
   const replacement = learnReplacement(observed, planned);
-  const inherited =
-    previous === undefined && record.isInherited && replacement.replaced.length === 0 ? formerHolders(planned) : [];
+  const isOlder = (previous === undefined && record.isInherited) || wasForgotten(observed);
+  const inherited = isOlder && replacement.replaced.length === 0 ? formerHolders(planned) : [];
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
   const memberFacts = { ...learned, holders, ...replacement, needsSeeds: needsSeeds(rescuing?.entry) };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
@@ -130,7 +130,7 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * For a timeline that is older than this operator process: the members that may have had a replica before the process started. These are
+ * For a timeline that is older than what this operator process knows of it: the members that may have had a replica earlier. These are
  * all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {

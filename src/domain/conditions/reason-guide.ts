@@ -185,7 +185,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
-    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If you still need the timeline’s commits, bring the old disks back instead.',
+    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If you still need the timeline’s commits, bring the old disks back instead. If they are gone, set spec.pageservers and create a SafekeeperTimeline for the timeline, whose status then offers a rescue.',
   },
   ReplicaRecreated: {
     todo: prose`Add the init container ${code('restore')} to the pods, so that the next lost disk is refilled before its safekeeper starts. ${{ kind: 'Check' }} shows how.`,

@@ -21,7 +21,8 @@ export const NOTICE_STEPS = {
 
 /** The advice to remove leftover seals. `lifts` has one command for each pod for which the command is known. */
 export function liftLeftoverSeals(lifts: readonly Action[]): Advice[] {
-  const lift = 'If the commits of these timelines are no longer wanted, lift the seals';
+  const lift =
+    'If you still need these timelines, keep the seals and see docs/runbooks/lost-timelines.md#if-you-need-the-timeline-after-all. Only if their commits are no longer wanted, lift the seals';
   return lifts.length === 0
     ? [{ text: `${lift}: remove their directories`, note: 'This condition then stays until the pods restart.' }]
     : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Do the same in the next pod', action }));

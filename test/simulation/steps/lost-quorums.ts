@@ -16,6 +16,21 @@ export const LOST_QUORUM_ACTIONS = {
     return `the computes stop, and ${wipeMajority(world, pick)}`;
   },
 
+  async deleteLostObject(world, { pick }) {
+    const timeline = pick(await awaitPlans(world));
+    if (timeline === undefined || world.resources.objectOf(timeline) === undefined) return;
+    world.resources.deleteObject(timeline);
+    return `the object of ${timeline.name} is deleted`;
+  },
+
+  /** As GitOps does. */
+  applyAgain({ resources }) {
+    const timeline = [...resources.acceptedAtMs.keys()].find((each) => !each.isDeleted && !resources.objectOf(each));
+    if (timeline === undefined) return;
+    resources.editObject(timeline, {});
+    return `the object of ${timeline.name} is applied again`;
+  },
+
   /** A decision waits for its review, or is pasted into the wrong object. */
   async decideLate(world, { pick }) {
     const { pageserver, resources } = world;
