@@ -81,8 +81,14 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (resources.status.state === 'ReplicaHollow' && degraded > 0 && degraded <= laggingCount)
     yield { kind: 'a replica that only lags has to be repaired', detail, assuming };
   else if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
-  else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
+  else if (!resources.allowsStop && !neon.timelines.some(seemsInUse))
+    yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
   else if (resources.status.protection?.outages?.length) yield { kind: 'an outage outlasts its cause', detail };
+}
+
+/** Safekeepers still list the dead compute of a deleted timeline. The check is repeated when its connections have timed out. */
+function seemsInUse({ isDeleted, deadConnections }: Timeline): boolean {
+  return isDeleted && deadConnections.size > 0;
 }
 
 /** A person has accepted a loss, a member lacks commits that were kept, and no compute sends them. The advised repair still has to help. */
