@@ -5,9 +5,10 @@ import { parseLsn } from '../../src/domain/lsn.ts';
 import { borrowedBy } from '../../src/domain/rescue/seed.ts';
 import { stringifyLosslessJson } from '../../src/http/json.ts';
 import { membershipToJson } from '../../src/safekeeper/control-file/control-file-json.ts';
+import { PROGRAM } from '../support/cli/run-built.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
-import { ask, say, seconds, sleep, until, within } from './machine.ts';
+import { ask, run, say, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, PAGESERVER_URL, urlOf } from './neon.ts';
 import type { Site } from './site.ts';
 
@@ -338,6 +339,30 @@ const RESCUES: Readonly<Record<string, History>> = {
       site.check(await isRefused(site, 'rescue', '--yes'), 'an absent member is given up');
       await rescue(site, '--gone=3');
       await site.safekeeper(3).start();
+    },
+  },
+
+  'all disks are lost, and a person runs restore beside the replicas that the compute has created': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      await restart(main);
+      await strike(site, IDS);
+      await untilLost(site);
+      for (const id of IDS) await until('a replica that the compute creates', () => main.replica(id));
+      await sleep(5);
+      say(`safekeeper 2 has ${JSON.stringify(await main.replica(2))}`);
+      const safekeeper = site.safekeeper(1);
+      await safekeeper.replaceDisk();
+      const flags = [`--data-dir=${safekeeper.disk}`, '--id=1', `--peer=${urlOf(2)},${urlOf(3)}`];
+      const refusal = await run('restore', [process.execPath, PROGRAM, 'restore', ...flags]).catch(String);
+      site.check(refusal?.includes('QuorumLost') === true, `restore does not refuse: ${refusal}`);
+      await safekeeper.replaceDisk();
+      await safekeeper.start();
+      await untilLost(site);
+      await rescue(site);
+      await expectSameCompute(site);
     },
   },
 
