@@ -116,6 +116,19 @@ async function expectSameCompute(site: Site): Promise<void> {
   if (site.kubernetes) site.check(await site.main.commits(), 'the same compute does not go on');
 }
 
+/** Without the operator's baseline, only the running compute's term history shows `restore` that its peers lack WAL. */
+async function restoreByHand(site: Site): Promise<void> {
+  const safekeeper = site.safekeeper(1);
+  await sleep(5);
+  await safekeeper.replaceDisk();
+  const flags = [`--data-dir=${safekeeper.disk}`, '--id=1', `--peer=${urlOf(2)},${urlOf(3)}`];
+  const refusal = await run('restore', [process.execPath, PROGRAM, 'restore', ...flags]).catch(String);
+  site.check(refusal?.includes('QuorumLost') === true, `restore does not refuse: ${refusal}`);
+  await safekeeper.replaceDisk();
+  await safekeeper.start();
+  await untilLost(site);
+}
+
 async function rollBack(site: Site): Promise<void> {
   const idle = await used(site, 'idle');
   const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
@@ -346,20 +359,41 @@ const RESCUES: Readonly<Record<string, History>> = {
     mode: 'Operator',
     needsOperator: true,
     async play(site) {
-      const { main } = site;
-      await restart(main);
+      await restart(site.main);
       await strike(site, IDS);
       await untilLost(site);
-      for (const id of IDS) await until('a replica that the compute creates', () => main.replica(id));
-      await sleep(5);
-      say(`safekeeper 2 has ${JSON.stringify(await main.replica(2))}`);
-      const safekeeper = site.safekeeper(1);
-      await safekeeper.replaceDisk();
-      const flags = [`--data-dir=${safekeeper.disk}`, '--id=1', `--peer=${urlOf(2)},${urlOf(3)}`];
-      const refusal = await run('restore', [process.execPath, PROGRAM, 'restore', ...flags]).catch(String);
-      site.check(refusal?.includes('QuorumLost') === true, `restore does not refuse: ${refusal}`);
-      await safekeeper.replaceDisk();
-      await safekeeper.start();
+      await restoreByHand(site);
+      await rescue(site);
+      await expectSameCompute(site);
+    },
+  },
+
+  'all volumes go back to a snapshot, and a person runs restore beside a running compute': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+      await site.main.commits();
+      await restart(site.main);
+      await strike(site, IDS, undefined, snapshots);
+      await untilLost(site);
+      await restoreByHand(site);
+      await rescue(site, '--delete-outdated');
+      await expectSameCompute(site);
+    },
+  },
+
+  'all disks are lost, and the SafekeeperTimeline is deleted and applied again': {
+    needsOperator: true,
+    async play(site) {
+      const kubernetes = site.kubernetes!;
+      await strike(site, IDS);
+      await untilLost(site);
+      const { apiVersion, kind, spec } = await kubernetes.timelineObject(site.main.timeline);
+      await kubernetes.deleteTimelines();
+      await until('leftover seals', async () => (await kubernetes.clusterStatus()).message.includes('LeftoverSeals'));
+      const object = { apiVersion, kind, metadata: { name: 'from-git' }, spec };
+      await kubernetes.call(`/apis/${apiVersion}/namespaces/default/safekeepertimelines`, 'POST', object);
       await untilLost(site);
       await rescue(site);
       await expectSameCompute(site);

@@ -55,6 +55,7 @@ import { stillHollow, stillHollowWithoutWitness } from '../replicas/refill.ts';
 import { findReturned } from '../members/replacement.ts';
 import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '../replicas/replica-state.ts';
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
+import { judgeByElection } from '../replicas/lost-voters.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
 import { judgeByPageserver, judgeByShortfall, reachesPageserver } from '../replicas/pageserver-position.ts';
@@ -150,7 +151,7 @@ function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const judge = (records: typeof recorded) => {
     const byPeers = stillHollow(input, judgeReplicas(members.all, observation, records, evidence));
     const byHistory = judgeByBaseline(baseline, byPeers, members.sets[0] ?? []);
-    return judgeByPageserver(ingested, judgeByShortfall(ingested, records, byHistory));
+    return judgeByElection(baseline, judgeByPageserver(ingested, judgeByShortfall(ingested, records, byHistory)));
   };
   const replicas = judge(recorded);
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;

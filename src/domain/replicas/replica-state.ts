@@ -59,23 +59,7 @@ export function judgeReplicas(
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   evidence: Pick<Evidence, 'disks'>,
 ): Replica[] {
-  return judgeByElection(members.map((id) => judge(id, members, observation, recorded, evidence)));
-}
-
-/**
- * Marks the witnesses as hollow if a connected compute's term begins after the end of every replica that is left. The replicas that elected
- * the compute had WAL which is now lost. A fence would make that compute panic, and it may have the last copy of commits.
- */
-function judgeByElection(replicas: Replica[]): Replica[] {
-  const logs = replicas.flatMap(({ status }) => status ?? []);
-  // Every replica must show the election. One that was read just before it may have received the missing WAL since.
-  const elected = logs[0]?.termHistory?.at(-1);
-  if (elected === undefined || replicas.some(isUnheard) || logs.every(({ computes }) => computes === 0))
-    return replicas;
-  if (!logs.every(({ termHistory, flushLsn }) => termHistory?.at(-1)?.lsn === elected.lsn && flushLsn < elected.lsn))
-    return replicas;
-  const message = `no replica has the WAL up to ${formatLsn(elected.lsn)}, where the connected compute's term begins`;
-  return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
+  return members.map((id) => judge(id, members, observation, recorded, evidence));
 }
 
 function lost(id: SafekeeperId, answer: Answer & { kind: 'NotFound' }): Replica {
