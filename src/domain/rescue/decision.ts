@@ -3,7 +3,13 @@ import { formatLsn } from '../lsn.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { hasLastWriter } from './last-commits.ts';
-import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
+import {
+  lostBytesOf,
+  refusesUnseenCompute,
+  type RescueInput,
+  type RescueOrder,
+  type RescuePlan,
+} from './rescue-plan.ts';
 import { isUnproven } from './source.ts';
 
 // Parses a person's decision about a rescue, and compares it with the plan. Also says when a rescue may begin without a person.
@@ -97,6 +103,7 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     plan.refusal === undefined &&
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&
+    !refusesUnseenCompute(input, plan) &&
     // Only a person may let the pageserver read a replica whose WAL is not proven to continue the pageserver's history.
     !(isUnproven(input, plan) && plan.lsn > plan.pageserverLsn) &&
     ancestry === undefined &&

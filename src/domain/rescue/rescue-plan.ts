@@ -323,6 +323,11 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
   return replacedBytes + (committedLsn > kept ? committedLsn - kept : 0n);
 }
 
+/** Whether the rescue would give up the commits of a running compute whose term the operator has never seen. */
+export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
+  return hadOutdatedVoters && survivor === undefined;
+}
+
 /** The member whose `restore` container searches remote storage for partial segments. */
 export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | undefined {
   return replicas.find((replica) => readers?.has(replica.id) === true && !isAbsent(replica))?.id;

@@ -159,7 +159,7 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
   // Do not write the WAL record that a new compute needs while the old compute is connected. The record would make the old compute panic
   // and lose its cache, which may have the only copy of the newest rows.
-  const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
+  const isConnected = (compute === 'Stuck' || compute === 'Foreign') && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
     : enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
@@ -229,12 +229,15 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     ...realTermsOf(input.baseline),
   ];
   const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
-  const shown = unseenTermOf(input, found, [...writers, rescue.term]) ?? foreignTermOf(input);
-  const foreignTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
-  const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
-  // Never enter `foreignTerm` in the seeds' term history. Its compute started on outdated replicas, and can win an election on them. If
+  const shown = foreignTermOf(input);
+  const refusedTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
+  // Never enter `refusedTerm` in the seeds' term history. Its compute started on outdated replicas, and can win an election on them. If
   // that compute found its own term on the seeds, it would assume that they continue its WAL, and send them WAL of the wrong history.
-  const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
+  const guess = [...writers, rescue.term].filter((each) => each !== refusedTerm).reduce(maxTerm, INITIAL_TERM);
+  const unseenTerm = unseenTermOf(input, found, guess);
+  const foreignTerm = refusedTerm ?? unseenTerm;
+  const compute =
+    found === undefined ? rescue.compute : [refusedTerm, unseenTerm].includes(found) ? 'Foreign' : 'Found';
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
   // Prefer the compute's term from a replica's term history. Use the term in which the compute asks for votes only as a fallback, because a
@@ -248,8 +251,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
  * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it. Its
  * WAL cannot be compared before the pageserver reads it, so the rescue treats the compute as foreign.
  */
-function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, known: readonly Term[]) {
-  return hadOutdatedVoters === true && found !== undefined && known.every((term) => term < found) ? found : undefined;
+function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
+  return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;
 }
 
 /**

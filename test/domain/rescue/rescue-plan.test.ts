@@ -112,6 +112,10 @@ describe('a survivor with a tail that a later term has replaced', () => {
     expect(needsNobody).toBe(true);
   });
 
+  test('needs a person if it could have elected a compute', () => {
+    expect(situation(answers, { baseline, hadOutdatedVoters: true }).needsNobody).toBe(false);
+  });
+
   test('before that gives the pageserver only its sound WAL, with the loss of what the later term has committed', () => {
     const { planned, plan, needsNobody } = situation(answers, {
       baseline,

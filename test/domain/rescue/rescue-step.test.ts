@@ -124,6 +124,33 @@ test('a rescue whose compute is stuck ends only where the next one can start', (
   expect(step({ kind: 'Unknown', problem: 'it is down' })).toEqual({ kind: 'Wait', on: 'Pageserver' });
 });
 
+describe('a compute in a term that the operator has never seen', () => {
+  const met = changed(written(1_000, [3, 1_000]), { term: 8n, hasMetCompute: true, computes: 1 });
+  const step = (stored: object, changes: object) =>
+    stepAt({ 1: met, 2: met, 3: met }, { phase: 'Resuming', term: 3n, ...stored }, changes);
+
+  test('is refused only if outdated replicas could have elected it', () => {
+    expect(step({}, {})).toMatchObject({ rescue: { compute: 'Found', term: 8n } });
+    expect(step({}, { hadOutdatedVoters: true })).toMatchObject({
+      rescue: { compute: 'Foreign', term: 3n, foreignTerm: 8n },
+    });
+  });
+
+  test.each([7n, 9n])('is refused beside the wrong compute of term %i', (foreignTerm) => {
+    expect(step({ foreignTerm }, { hadOutdatedVoters: true })).toMatchObject({
+      rescue: { compute: 'Foreign', term: 3n, foreignTerm },
+    });
+  });
+
+  test('is not made to panic by the record that a new compute needs', () => {
+    const pageserver = position(1_000n, { isStartable: false });
+    expect(step({ compute: 'Foreign', foreignTerm: 8n }, { pageserver })).toEqual({
+      kind: 'Refuse',
+      refusal: 'NoPreviousRecord',
+    });
+  });
+});
+
 test('shards that differ get seeds only for a running compute', () => {
   const pageserver = position(1_000n, { highestLsn: 1_100n });
   const step = (compute?: string) =>

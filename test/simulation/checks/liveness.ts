@@ -92,12 +92,14 @@ function seemsInUse({ isDeleted, deadConnections }: Timeline): boolean {
 }
 
 /** A person has accepted a loss, a member lacks commits that were kept, and no compute sends them. The advised repair still has to help. */
-function lagsAfterLoss({ neon }: World, timeline: Timeline): boolean {
-  const logs = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log ?? []);
+function lagsAfterLoss({ neon, resources }: World, timeline: Timeline): boolean {
+  const hollow = resources.objectOf(timeline)?.status?.replicas?.filter(({ state }) => state === 'Hollow') ?? [];
+  const lags = (id: number) => timeline.heldIn(neon.safekeeper(id).replica(timeline)!.log) < timeline.acknowledged.end;
   return (
     timeline.hasAcceptedLoss &&
     !timeline.compute &&
-    logs.some((log) => timeline.heldIn(log) < timeline.acknowledged.end)
+    hollow.length > 0 &&
+    hollow.every((each) => lags(each.safekeeperId))
   );
 }
 

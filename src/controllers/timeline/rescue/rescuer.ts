@@ -8,6 +8,7 @@ import { foreignBytesOf } from '../../../domain/rescue/foreign-compute.ts';
 import {
   needsRescue,
   planRescue,
+  refusesUnseenCompute,
   type RescueInput,
   type RescuePlan,
   restartsOf,
@@ -252,7 +253,7 @@ function entryOf(
     walForeignBytes: Math.max(countedBytes, toCount(foreignBytesOf(input, plan.foreignTerm))) || undefined,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
-    refusesUnseenCompute: (plan.survivor === undefined && input.hadOutdatedVoters === true) || undefined,
+    refusesUnseenCompute: refusesUnseenCompute(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:
