@@ -195,6 +195,7 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
   },
   slowDigests: { chance: 0.25, setup: () => ({ slowDigests: true }) },
   appliedAgain: { chance: 0.03, suits: hasPageserver, steps: () => ['loseQuorum', 'deleteLostObject', 'applyAgain'] },
+  starved: { chance: 0.8, suits: hasPageserver, setup: () => ({ hidesStarved: true }) },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -27,6 +27,8 @@ export interface Setup extends NeonOptions {
    * keep the order of their events.
    */
   readonly slowDigests: boolean;
+  /** A compute that cannot read the WAL that a replica needs is not listed there. A real one is, but only for a moment each second. */
+  readonly hidesStarved: boolean;
   /** No safekeeper can read the bytes that tell histories apart, so only the rules for that case are left. */
   readonly hidesBytes: boolean;
   readonly failurePolicy: 'Fail' | 'Ignore';
@@ -74,6 +76,7 @@ export const PLAIN_SETUP: Setup = {
   isProtected: false,
   savesAtOnce: false,
   slowDigests: false,
+  hidesStarved: false,
   hidesBytes: false,
   failurePolicy: 'Fail',
   restartPods: false,

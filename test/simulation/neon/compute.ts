@@ -20,6 +20,8 @@ export interface Connection {
   readonly process: Process;
   readonly replica: Replica;
   status: 'Voting' | 'Streaming';
+  /** See `Setup.hidesStarved`. */
+  isHidden?: boolean | undefined;
 }
 
 /** Records that a safekeeper takes at once. */
@@ -154,6 +156,7 @@ export class Compute {
       replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
       sendHorizon(leader, replica);
       connection.status = 'Streaming';
+      connection.isHidden = false;
       acks.set(id, replica.log.end);
     }
   }

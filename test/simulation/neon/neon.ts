@@ -11,6 +11,7 @@ import { Timeline } from './timeline.ts';
 
 export interface NeonOptions {
   readonly savesAtOnce?: boolean;
+  readonly hidesStarved?: boolean;
   readonly hidesBytes?: boolean;
   /** `OnSafekeepers`: timelines have them, but `neon.safekeepers` of computes does not begin with `g#N:`. */
   readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';

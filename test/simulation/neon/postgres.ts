@@ -62,7 +62,8 @@ export class Postgres extends Compute {
       (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,
     );
     if (from >= this.startedAt! || hasPeer) return from;
-    const [id] = [...this.connections].find(([, each]) => each.replica === replica)!;
+    const [id, connection] = [...this.connections].find(([, each]) => each.replica === replica)!;
+    connection.isHidden = this.neon.options.hidesStarved;
     if (from < replica.log.end) this.neon.emit('truncation', this.timeline, this.neon.safekeeper(id), log);
     replica.log = prefixOf(log, from);
     return undefined;

@@ -71,7 +71,9 @@ export class Timeline {
   /** As the safekeeper lists them. */
   connectionsTo({ id, process }: Pick<Safekeeper, 'id' | 'process'>): Connection[] {
     const dead = this.deadConnections.get(id);
-    return [dead?.process === process && dead, this.compute?.connections.get(id)].flatMap((each) => each || []);
+    return [dead?.process === process && dead, this.compute?.connections.get(id)].flatMap((each) =>
+      each && !each.isHidden ? each : [],
+    );
   }
 
   /** The WAL in remote storage that a reader gets from this position on. */
