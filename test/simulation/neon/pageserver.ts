@@ -98,13 +98,15 @@ export class Pageserver {
     );
   }
 
-  /** Whether it only has yet to read its ancestor up to the branch point, and a majority has that WAL. */
+  /** Whether it only has yet to read its ancestors up to the branch points, and a majority has that WAL. */
   awaitsAncestor(timeline: Timeline): boolean {
     const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
-    if (ancestor === undefined || this.deleted.has(timeline) || this.cannotServe(ancestor)) return false;
+    if (ancestor === undefined || this.deleted.has(timeline)) return false;
+    if (this.cannotServe(ancestor) && !this.awaitsAncestor(ancestor)) return false;
+    if (this.of(ancestor).memory >= at) return this.of(ancestor).authors[at] === author && this.cannotServe(ancestor);
     const logs = ancestor.members.map((id) => this.neon.safekeeper(id).replica(ancestor)?.log);
     const having = logs.filter((log) => log !== undefined && log.end >= at && authorAt(log, at) === author);
-    return this.of(ancestor).memory < at && !ancestor.hasEverForked && 2 * having.length > logs.length;
+    return !ancestor.hasEverForked && 2 * having.length > logs.length;
   }
 
   upload(): void {
