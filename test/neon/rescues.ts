@@ -122,8 +122,8 @@ async function restoreByHand(site: Site): Promise<void> {
   await sleep(5);
   await safekeeper.replaceDisk();
   const flags = [`--data-dir=${safekeeper.disk}`, '--id=1', `--peer=${urlOf(2)},${urlOf(3)}`];
-  const refusal = await run('restore', [process.execPath, PROGRAM, 'restore', ...flags]).catch(String);
-  site.check(refusal?.includes('QuorumLost') === true, `restore does not refuse: ${refusal}`);
+  const refusal = await run('restore', [process.execPath, PROGRAM, 'restore', ...flags]).then(() => '', String);
+  site.check(refusal.includes('QuorumLost'), `restore does not refuse: ${refusal}`);
   await safekeeper.replaceDisk();
   await safekeeper.start();
   await untilLost(site);

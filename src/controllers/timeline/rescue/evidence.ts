@@ -103,18 +103,9 @@ export async function findRemoteWal(
   signal: AbortSignal,
 ): Promise<Pick<RescueInput, 'remoteLsn' | 'unusedRemoteLsn'> | undefined> {
   if (pageserver.kind !== 'Position') return undefined;
-  const { observation, cluster, timeline, record } = observed;
+  const { cluster, timeline, record } = observed;
   const { baseline } = record.positions;
-  // Ignore replicas that have another history than the baseline or the pageserver. The rescue does not keep their WAL, so it does not
-  // matter where that WAL ends.
-  const isOther = (status: ReplicaStatus) =>
-    differsFromPageserver(status) ||
-    (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
-  const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
-  // Once the rescue has created its seed for this search, ask only that seed. An old replica's own file would hide the remote segment.
-  const start = { lsn: pageserver.lowestLsn, relayUntilLsn: undefined };
-  const seeds = observed.rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
-  const replicas = seeds.length > 0 ? seeds : fitting;
+  const replicas = replicasForSearch(observed, pageserver.lowestLsn);
   const end = replicas
     .map(({ status }) => (hasWal(status) ? status.flushLsn : INVALID_LSN))
     .reduce(maxLsn, pageserver.lowestLsn);
@@ -153,6 +144,21 @@ export async function findRemoteWal(
     signal.throwIfAborted();
     return undefined;
   }
+}
+
+/** The replicas after whose WAL the search in remote storage begins. `position` is the pageserver's. */
+function replicasForSearch({ observation, record, rescue }: Observed, position: Lsn): Holder[] {
+  const { baseline } = record.positions;
+  // Ignore replicas that have another history than the baseline or the pageserver. The rescue does not keep their WAL, so it does not
+  // matter where that WAL ends.
+  const isOther = (status: ReplicaStatus) =>
+    differsFromPageserver(status) ||
+    (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
+  const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
+  // Once the rescue has created its seed for this search, ask only that seed. An old replica's own file would hide the remote segment.
+  const start = { lsn: position, relayUntilLsn: undefined };
+  const seeds = rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
+  return seeds.length > 0 ? seeds : fitting;
 }
 
 /**
