@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId, type TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
-import { areMajority, type Membership } from '../membership.ts';
+import { areMajority } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
@@ -43,15 +43,6 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    * that the record ends after the end of the relay's WAL.
    */
   readonly isNextRecordCut?: boolean | undefined;
-  /**
-   * The membership configuration that a new replica needs. Undefined if the timeline has a configuration that the operator does not know.
-   */
-  readonly membership: Membership | undefined;
-  /**
-   * The timeline's new members according to the storage controller. Set only if the controller has finished a migration, and `members`
-   * still lists the members from before that migration.
-   */
-  readonly movedTo?: readonly SafekeeperId[] | undefined;
   /** The members whose pod the rescue would restart to run `restore`, but which would not come back after that restart. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
   /** The members whose `restore` container can list the files in remote storage, and so can find partial segments. */

@@ -3,6 +3,7 @@ import { differsFromPageserver } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import type { Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
 import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
@@ -27,6 +28,15 @@ export interface SourceInput extends Evidence {
   readonly remoteLsn: Lsn | undefined;
   /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
   readonly managed: readonly SafekeeperId[];
+  /**
+   * The membership configuration that a new replica needs. Undefined if the timeline has a configuration that the operator does not know.
+   */
+  readonly membership: Membership | undefined;
+  /**
+   * The timeline's new members according to the storage controller. Set only if the controller has finished a migration, and `members`
+   * still lists the members from before that migration.
+   */
+  readonly movedTo?: readonly SafekeeperId[] | undefined;
 }
 
 /**
@@ -34,6 +44,7 @@ export interface SourceInput extends Evidence {
  * replica becomes the survivor only if all of these hold:
  * - A rescue with seeds could not keep more WAL than the replica has.
  * - The replica has no WAL that a later term has replaced.
+ * - The replica is not from before a migration.
  * - The replica counts as intact once a person has accepted the loss.
  * If the pageserver's position is not known, the replica always becomes the survivor.
  */
@@ -68,8 +79,17 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   // Nor prefer seeds if `best` is the seed of an earlier rescue, and a compute has written its term history there. No further seed is
   // created beside such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
-  const isFed = endLsn < best.flushLsn || (maySeed && (mayRegainBranch || mayHideMore(input, best, committedLsn)));
-  return isFed ? fed : copy;
+  const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
+  return endLsn < best.flushLsn || (maySeed && areSeedsBetter) ? fed : copy;
+}
+
+/**
+ * Whether a member's replica is from before a migration. Its copies would bring back the old list of members, and the storage controller
+ * does not repeat a migration that it has finished.
+ */
+function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaStatus & Pick<Replica, 'id'>): boolean {
+  const current = movedTo ?? membership?.members.map(({ id }) => id) ?? [];
+  return current.includes(replica.id) && replica.membership.members.some(({ id }) => !current.includes(id));
 }
 
 /**
