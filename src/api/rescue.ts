@@ -297,7 +297,7 @@ export const seedSchema = z
       }),
       bounds.memberCountMax,
     ).describe("The members in the new replica's membership configuration."),
-    gone: ids().describe('Members that a person has declared gone for good.'),
+    gone: ids().describe('Present or former members that a person has declared gone for good.'),
   })
   .describe('A seed: a new replica without WAL, which a rescue creates so that the timeline can go on.');
 

@@ -1,3 +1,4 @@
+import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
 import { soundEnd } from '../history/history.ts';
@@ -151,12 +152,22 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
     const silent = present.find(isSilent);
     if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
     const replicas = answersOf(observation).filter(({ id }) => present.some((each) => each.id === id));
-    const { lsn, term, foreignTerm, absent: gone } = rescue;
+    const { lsn, term, foreignTerm } = rescue;
+    const gone = [...rescue.absent, ...replacedFormerMembers(input)];
     const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
     const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
     const scene = { input, rescue, position, present, replicas, seed: planted };
     return followCompute(scene) ?? followNewWal(scene) ?? yieldToQuorum(scene, step(scene));
   };
+}
+
+/**
+ * Safekeepers that a person has replaced, but that a replica from before the migration still lists as members. `restore` takes the members
+ * from such a replica, and would wait for these safekeepers for ever.
+ */
+function replacedFormerMembers({ observation, members, replaced = [] }: RescueInput): SafekeeperId[] {
+  const listed = answersOf(observation).flatMap(({ status }) => status.membership.members.map(({ id }) => id));
+  return replaced.filter((id) => listed.includes(id) && !members.all.includes(id));
 }
 
 /**

@@ -36,7 +36,7 @@ export interface Seed {
   readonly membership: Membership;
   /** The major version of Postgres. */
   readonly pgVersion: number;
-  /** Members that the person's decision has declared gone. */
+  /** Safekeepers that a person has declared gone, so that `restore` does not wait for them. */
   readonly gone: readonly SafekeeperId[];
 }
 
