@@ -29,9 +29,10 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
 export const REFILL_STALL_MS = 5_000;
 
 /**
- * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of four signs reveals
+ * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of five signs reveals
  * such a compute:
  * - The compute's WAL contradicts the baseline.
+ * - The compute is writing to disks from before the last rescue.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
  * - The compute's term history shows that it was elected without known commits, by replicas that have been lost since.
@@ -60,9 +61,21 @@ export function foreignTermOf(input: Evidence): Term | undefined {
     !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
   // If several computes have started on outdated replicas, return the term of the latest. Only that compute can still be running.
   const writing = latestOf(
-    logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || isRejected(input, log)),
+    logs.filter(
+      (log) =>
+        contradicts(log) || continuesOldDisk(input, log) || endsBeforePageserver(input, log) || isRejected(input, log),
+    ),
   );
   return writing?.lastLogTerm ?? termFromLostVoters(input);
+}
+
+/**
+ * Whether a compute is writing to a replica from before the seeds of the last rescue. A compute that the seeds have elected does not count:
+ * its term history begins at the seeds' start, and it writes that history to every replica that it reaches.
+ */
+function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
+  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
+  return beginsEarlier(log, baseline) && log.compute === 'Streaming' && log.lastLogTerm === log.term;
 }
 
 /**
