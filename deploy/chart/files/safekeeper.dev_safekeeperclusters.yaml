@@ -1616,7 +1616,7 @@ spec:
                                       minimum: 0
                                       type: integer
                                     gone:
-                                      description: Members that a person has declared gone for good.
+                                      description: Present or former members that a person has declared gone for good.
                                       items:
                                         format: int64
                                         maximum: 9007199254740991

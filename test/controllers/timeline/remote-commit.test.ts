@@ -11,14 +11,19 @@ afterEach(() => void vi.useRealTimers());
 
 const POSITION = lsn(0x100_0100n);
 const WAL = { id: id(1), startLsn: lsn(1n), endLsn: lsn(0x200_0000n), segmentBytes: SEGMENT_BYTES };
-const ZERO_BYTE = { kind: 'Read', sha256: createHash('sha256').update(Buffer.alloc(1)).digest('hex') };
+const digestOf = (byte: number) => ({
+  kind: 'Read',
+  sha256: createHash('sha256').update(Buffer.of(byte)).digest('hex'),
+});
 
-/** A comparison with a pageserver that has no commit. It takes one request to the pageserver, and then eight to the safekeeper. */
-function startComparison(pageserverMs: number, digestMs: number) {
+/** A comparison with a pageserver that has no commit. It takes one request to the pageserver, and then twelve to the safekeeper. */
+function startComparison(pageserverMs: number, digestMs: number, recordBytes = 34) {
   const respond = (delayMs: number, response: object, signal: AbortSignal) =>
     untilAborted(new Promise((resolve) => setTimeout(resolve, delayMs, response)), signal);
   const timesOf = (_shard, _timeline, _lsn, signal) => respond(pageserverMs, { status: 412 }, signal);
-  const walDigest = vi.fn((_timeline, _range, _timeoutMs, signal) => respond(digestMs, ZERO_BYTE, signal));
+  const walDigest = vi.fn((_timeline, { from }, _timeoutMs, signal) =>
+    respond(digestMs, digestOf(from === POSITION ? recordBytes : 0), signal),
+  );
   const cluster = {
     safekeepers: new Map([[WAL.id, { client: { walDigest } }]]),
     pageservers: {
@@ -32,10 +37,16 @@ function startComparison(pageserverMs: number, digestMs: number) {
 }
 
 test('a slow comparison that ends within two minutes has its result, and leaves no timer', async () => {
-  const { onEnd } = startComparison(7_000, 14_000);
+  const { onEnd } = startComparison(11_000, 9_000);
   await vi.advanceTimersByTimeAsync(119_000);
   expect(onEnd.mock.calls).toEqual([['Yes']]);
   expect(vi.getTimerCount()).toBe(0);
+});
+
+test("zeros at the pageserver's position do not continue its WAL", async () => {
+  const { onEnd } = startComparison(1, 1, 0);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(onEnd.mock.calls).toEqual([['No']]);
 });
 
 // The result "Unknown" would make the rescue give up the WAL in remote storage, whereas a failure is retried.

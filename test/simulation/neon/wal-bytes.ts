@@ -43,6 +43,9 @@ export function digestOfByte(neon: Neon, timeline: Timeline, replica: Replica, a
   // A replica without WAL of its own reads remote storage.
   const isOwn = position > (replica.start ?? 0) && position <= replica.log.end;
   const log = isOwn ? replica.log : timeline.remoteFrom(position);
+  // Replicas that begin in the middle of a segment upload zeros before their start.
+  const isHole = !isOwn && position < (timeline.remoteLog?.history[0]?.start ?? 0) && log.end === 0;
+  if (isHole) return sha256(Buffer.alloc(1));
   const inLink = address - bytesAt(position) - 8;
   if (inLink >= 0 && inLink < 8) {
     const link = Buffer.from(timeline.rowBytes);

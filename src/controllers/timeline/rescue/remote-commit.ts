@@ -7,6 +7,7 @@ import type { SafekeeperId } from '../../../domain/ids.ts';
 import { type Lsn, lsn } from '../../../domain/lsn.ts';
 import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
+import { readRecordLength } from '../../../safekeeper/wal/cut-record.ts';
 import type { SparseWal } from '../../../safekeeper/wal/last-commit.ts';
 import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
 import { compareLastCommit } from '../pageserver-commits.ts';
@@ -78,6 +79,8 @@ export async function compareRemoteWal(
     const beginsHere = last.lsn === position && isAtStart(position, asking.record.positions.baseline?.startLsn);
     if (!beginsHere) return last.continuity;
   }
+  // Replicas that were created again at a later LSN have uploaded a segment with zeros at this position. No pageserver can read past them.
+  if ((await readRecordLength(readByte, position, range.segmentBytes)) === 0) return 'No';
   const isWithin = await isWithinRecord(readByte, position, range.segmentBytes);
   return isWithin === undefined ? 'Unknown' : isWithin ? 'No' : 'Yes';
 }
