@@ -7,7 +7,7 @@ import { isUnmanaged, type PodRestart } from '../../domain/next-steps/restart.ts
 import * as table from '../../domain/next-steps/timeline-steps.ts';
 import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
-import { isUnheard, isWitness } from '../../domain/replicas/replica-state.ts';
+import { isUnheard } from '../../domain/replicas/replica-state.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { liftAndAnnotate } from '../access/discovery/lift-seals.ts';
 import { findLastResort } from './rescue/last-resort.ts';
@@ -69,7 +69,7 @@ export function factsOf(context: ReconcileContext, judged: Judged): Facts {
         maxUnavailable: spec.recovery.maxUnavailablePercent / 100,
       }),
     replacedMajority: replacedMajority(context),
-    witnesses: planned.replicas.filter(isWitness).map(({ id }) => id),
+    holders: planned.replicas.map(({ id }) => id).filter((id) => context.record.memberFacts.holders.includes(id)),
     unheard: planned.replicas.filter(isUnheard).map(({ id }) => id),
     lastResort: findLastResort(context, judged),
   };

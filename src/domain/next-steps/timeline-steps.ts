@@ -61,7 +61,8 @@ export interface TimelineTrouble {
    * are too few for a majority.
    */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
-  readonly witnesses?: readonly SafekeeperId[];
+  /** The safekeepers on which the operator has seen the timeline, even if their replica is bad, lost or unreachable now. */
+  readonly holders?: readonly SafekeeperId[];
   /** Members that give no usable response. */
   readonly unheard?: readonly SafekeeperId[];
   /** What a person can do instead, if the timeline's rescue is stalled and may be given up. */
@@ -147,7 +148,7 @@ const ROWS = {
       text: 'No timeline is deleted when you delete this object',
       action: { kind: 'DeleteObject' },
     },
-  NameMembers: ({ remedy, witnesses = [] }) => remedy === 'NameMembers' && nameMembers(witnesses),
+  NameMembers: ({ remedy, holders = [] }) => remedy === 'NameMembers' && nameMembers(holders),
 } satisfies Record<string, Row>;
 
 export type TimelineRow = keyof typeof ROWS;
@@ -261,12 +262,12 @@ export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
 const PLACEHOLDER = 'ID';
 
 /**
- * Advises a value for `spec.members`: the safekeepers that have the timeline, and a placeholder for each member that must have lost its
- * replica. A timeline has an odd number of members, usually three, so two witnesses get one placeholder. Without the lost member in the
- * list, the timeline would wrongly count as safe.
+ * Advises a value for `spec.members`: the safekeepers that have had the timeline, and a placeholder for each member that must have lost
+ * its replica unseen. A timeline has an odd number of members, usually three, so two ids get one placeholder. Without the lost member in
+ * the list, the timeline would wrongly count as safe.
  */
-function nameMembers(witnesses: readonly SafekeeperId[]): Advice {
-  const members: Array<number | string> = witnesses.map(Number);
+function nameMembers(holders: readonly SafekeeperId[]): Advice {
+  const members: Array<number | string> = holders.map(Number);
   while (members.length < USUAL_MEMBER_COUNT || members.length % 2 === 0) members.push(PLACEHOLDER);
   const explained = members.includes(PLACEHOLDER) ? `, with an id in place of each "${PLACEHOLDER}"` : '';
   return { text: `Set the members with this patch${explained}`, action: { kind: 'SetTimeline', spec: { members } } };

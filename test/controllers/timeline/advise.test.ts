@@ -19,8 +19,8 @@ function advice(...holders: number[]): string {
   const witnesses = judgeReplicas(all, observation, new Map(), { disks: new Map() })
     .filter(isWitness)
     .map(({ id }) => id);
-  return tell(blocked('MembersUnknown', resolution.message, 'NameMembers'), ADDRESS, () => ({ witnesses })).outcome
-    .message;
+  return tell(blocked('MembersUnknown', resolution.message, 'NameMembers'), ADDRESS, () => ({ holders: witnesses }))
+    .outcome.message;
 }
 
 test('the command for unknown members never leaves out a member that lost its replica', () => {

@@ -77,6 +77,7 @@ export class AdviceChecks {
     const isWell = () => world.neon.liveTimelines.every((each) => isHealthy(world, each));
     if (world.resources.saysSafe && isWell()) this.incident = { faults: 0, pieces: [] };
     if (world.resources.saysSafe && this.isLossNamed) Object.assign(this, { last: undefined, isLossNamed: false });
+    for (const each of world.neon.liveTimelines) this.checkMembersPatch(each);
     const { last } = this;
     if (last === undefined || this.isLossNamed) return;
     const lost =
@@ -117,6 +118,15 @@ export class AdviceChecks {
     const isStopped = ({ process, initContainer }: Safekeeper) => !process && !initContainer;
     if (!(await world.within(SUCCESSOR_S, () => !running.some(isStopped))))
       this.add('advice stops a safekeeper for good', `${name}: ${world.resources.describe()}`);
+  }
+
+  /** The simulated person knows the members, but a real one pastes the patch. */
+  private checkMembersPatch(timeline: Timeline): void {
+    const { advice, remedy, replicas = [] } = this.world.resources.objectOf(timeline)?.status ?? {};
+    const named = remedy === 'NameMembers' && /"members":(\[[\d,]+\])/.exec(advice?.command ?? '')?.[1];
+    const seen = replicas.flatMap(({ safekeeperId, flushLsn }) => (flushLsn ? safekeeperId : []));
+    if (named && timeline.members.some((id) => seen.includes(id) && !JSON.parse(named).includes(id)))
+      this.add('an advised patch leaves out a member', `${named}: ${describeReplicas(this.world, timeline)}`);
   }
 
   /** A damaged replica has the commits after its damage, so a sound one only has to reach that far. */
