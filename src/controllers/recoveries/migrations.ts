@@ -16,6 +16,7 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
  */
 const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
+const NO_EFFECT = 'the storage controller reports that it has finished, but the replicas still list other members';
 /** How long all requests pause after one got no response, for example because the storage controller restarts. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
@@ -163,10 +164,11 @@ export class Migrations {
     this.waiting.delete(key);
     this.running.add(key);
     this.objections.delete(key);
+    const isRepeated = this.isConfirmed(key, migration.target);
     // Forget which members the storage controller last confirmed. That old confirmation may name the same members as this request, and the
     // new migration would then look finished already.
     this.confirmed.delete(key);
-    void this.run(key, timeline, migration, areReachable).finally(() => {
+    void this.run(key, timeline, { ...migration, isRepeated }, areReachable).finally(() => {
       this.running.delete(key);
       if (this.options.closed.aborted) return;
       this.options.enqueue(key);
@@ -202,7 +204,7 @@ export class Migrations {
   private async run(
     key: ObjectKey,
     timeline: TenantTimelineId,
-    { kind, target }: Migration,
+    { kind, target, isRepeated }: Migration & { readonly isRepeated: boolean },
     areReachable: (signal: AbortSignal) => Promise<boolean>,
   ): Promise<void> {
     const { client, clock, log, closed } = this.options;
@@ -214,7 +216,9 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      this.failures.delete(key);
+      // If the replicas show the new members this time, the next reconcile withdraws the migration, and this failure with it.
+      if (isRepeated) this.fail(key, kind, NO_EFFECT);
+      else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));
       log.info({ ...fields, tookMs: Math.round(clock.monotonicMs() - startedMs) }, 'Migration ended');
     } catch (error) {
@@ -226,13 +230,19 @@ export class Migrations {
         return;
       }
       if (!request.signal.aborted) this.markReachable();
-      const count = (this.failure(key, kind)?.count ?? 0) + (problem.includes(COLLISION) ? 0 : 1);
-      const delayMs = problem.includes(COLLISION) ? COLLISION_DELAY_MS : retryDelayMs(count);
-      this.failures.set(key, { kind, count, againMs: clock.monotonicMs() + delayMs, problem });
+      const count = this.fail(key, kind, problem);
       log.info({ ...fields, error: problem, count }, 'Migration has to be repeated');
     } finally {
       request.cancel(new Failure('Stopped', 'the request has ended'));
     }
+  }
+
+  /** Delays the timeline's next request. Returns the number of its failed attempts. */
+  private fail(key: ObjectKey, kind: Migration['kind'], problem: string): number {
+    const count = (this.failure(key, kind)?.count ?? 0) + (problem.includes(COLLISION) ? 0 : 1);
+    const delayMs = problem.includes(COLLISION) ? COLLISION_DELAY_MS : retryDelayMs(count);
+    this.failures.set(key, { kind, count, againMs: this.options.clock.monotonicMs() + delayMs, problem });
+    return count;
   }
 
   /**

@@ -157,3 +157,19 @@ test('a request ends when a safekeeper that gives the timeline up goes away, and
   });
   expect(migrations.isConfirmed(key('a'), ids(1, 2, 4))).toBe(false);
 });
+
+test('a migration that succeeds again and again without effect is delayed like one that fails', async () => {
+  const { migrations, answers } = newMigrations();
+  const counts: unknown[] = [];
+  for (let each = 0; each < 3; each++) {
+    migrations.start(key('a'), TIMELINE, MIGRATION);
+    answers[each]!.resolve('Done');
+    await expect.poll(() => migrations.isRunning(key('a'))).toBe(false);
+    counts.push(migrations.failure(key('a'), 'Migrate')?.count);
+  }
+  expect(counts).toEqual([undefined, 1, 2]);
+  expect(migrations.problem(key('a'))).toContain('the replicas still list other members');
+  migrations.withdraw(key('a'));
+  expect(migrations.problem(key('a'))).toBeUndefined();
+  expect(migrations.isConfirmed(key('a'), MIGRATION.target)).toBe(true);
+});
