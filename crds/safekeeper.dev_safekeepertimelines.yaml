@@ -1268,6 +1268,9 @@ spec:
                       format: date-time
                       maxLength: 64
                       type: string
+                    skipsRemoteWal:
+                      description: True in a plan that uses no WAL from remote storage, because segments of another history may be there.
+                      type: boolean
                     source:
                       description: A safekeeper whose replica is not copied, but whose WAL the pageserver reads before the new replicas are
                         created.

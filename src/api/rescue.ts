@@ -148,6 +148,11 @@ export const rescueSchema = z
           'started on outdated replicas.',
       )
       .optional(),
+    skipsRemoteWal: flag()
+      .describe(
+        'True in a plan that uses no WAL from remote storage, because segments of another history may be there.',
+      )
+      .optional(),
     restarts: ids().describe('Members whose pods the rescue will restart.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(

@@ -27,6 +27,24 @@ export function hasFilledSegment(
   );
 }
 
+/**
+ * Whether remote storage may have another history than the pageserver, which is at `position`. The file name of a whole segment has no
+ * term, so the name does not show which history the segment belongs to. Another history is therefore assumed in two cases:
+ * - Known WAL was replaced or given up.
+ * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
+ *   has overwritten the original in remote storage.
+ */
+export function isRemoteWalForeign(
+  {
+    baseline,
+    replicas,
+  }: { readonly baseline?: Baseline | undefined; readonly replicas: readonly Pick<Replica, 'status'>[] },
+  { replacedBytes, foreignTerm }: { readonly replacedBytes: bigint; readonly foreignTerm: Term | undefined },
+  position: Lsn,
+): boolean {
+  return replacedBytes > 0n || mayStorageDiffer(baseline) || hasFilledSegment(replicas, foreignTerm, position);
+}
+
 interface Leaving {
   readonly phase: string;
   readonly lsn: Lsn;

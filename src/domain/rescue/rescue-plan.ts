@@ -14,7 +14,7 @@ import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { knownForeignTerm } from './foreign-compute.ts';
 import type { PageserverCommit } from './pageserver.ts';
-import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
+import { hasFilledSegment, isRemoteWalForeign, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond } from './seed.ts';
 import { chooseSource, isAbsent, type SourceInput } from './source.ts';
 
@@ -277,7 +277,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
   // If a compute has replaced known WAL, count only the commits of the new history. The replaced commits are counted in `replacedBytes`.
-  if (baseline?.replacedBytes !== undefined) return ofReplicas;
+  // The WAL before the new history's start was committed too, even if the replicas have forgotten their commit position in a crash.
+  if (baseline?.replacedBytes !== undefined) return maxLsn(ofReplicas, baseline.startLsn);
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
@@ -317,6 +318,12 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 /** Whether the rescue would give up the commits of a running compute whose term the operator has never seen. */
 export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
   return hadOutdatedVoters && survivor === undefined;
+}
+
+/** Whether the rescue would not even look for WAL in remote storage, because WAL of another history may be there. */
+export function skipsRemoteWal(input: RescueInput, plan: RescuePlan): boolean {
+  if (plan.survivor !== undefined) return mayStorageDiffer(input.baseline);
+  return isRemoteWalForeign(input, plan, plan.lsn);
 }
 
 /** The member whose `restore` container searches remote storage for partial segments. */

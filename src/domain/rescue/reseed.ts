@@ -3,7 +3,7 @@ import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
 import { soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
-import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
+import { isRemoteWalForeign } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
 import { hasReplayed, msInPhase, type PageserverRescueIn } from './rescue.ts';
@@ -45,7 +45,7 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (!isSaved(scene)) return forceUpload(scene);
-  if (isRemoteWalForeign(scene)) return skipRemoteWal(rescue);
+  if (isRemoteWalForeign({ ...input, replicas: scene.replicas }, rescue, lsn)) return skipRemoteWal(rescue);
   return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Probing', lsn });
 });
 
@@ -243,18 +243,6 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
     ({ id, status }) =>
       id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn && !differsFromPageserver(status),
   );
-}
-
-/**
- * Whether remote storage may have another history than the pageserver. The file name of a whole segment has no term, so the name does not
- * show which history the segment belongs to. Another history is therefore assumed in two cases:
- * - Known WAL was replaced or given up.
- * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
- *   has overwritten the original in remote storage.
- */
-function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
-  if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline)) return true;
-  return hasFilledSegment(replicas, rescue.foreignTerm, position.lowestLsn);
 }
 
 function isSaved({ position, rescue }: Scene): boolean {

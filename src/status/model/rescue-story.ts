@@ -84,20 +84,17 @@ function whenLost({ times = {}, walReplacedBytes }: RescueEntry, nowMs: number):
   return seen === undefined || (walReplacedBytes ?? 0) > 0 ? '' : `, last seen at about ${seen}`;
 }
 
-function whatIsLeft({
-  survivor,
-  source,
-  pageserverLsn,
-  remoteLsn,
-  hasCompute,
-  foreignTerm,
-  restarts = [],
-}: RescueEntry): string {
+function readsRemoteWal({ survivor, skipsRemoteWal }: RescueEntry): boolean {
+  return survivor === undefined && skipsRemoteWal !== true;
+}
+
+function whatIsLeft(entry: RescueEntry): string {
+  const { survivor, source, pageserverLsn, remoteLsn, hasCompute, foreignTerm, restarts = [] } = entry;
   const replica = survivor ?? source;
   return [
     replica !== undefined && `the replica of safekeeper ${replica}`,
     hasCompute && foreignTerm === undefined && 'a running compute',
-    survivor === undefined && (remoteLsn ?? '0/0') !== '0/0' && 'WAL in remote storage',
+    readsRemoteWal(entry) && (remoteLsn ?? '0/0') !== '0/0' && 'WAL in remote storage',
     pageserverLsn !== undefined && 'the pageserver',
     !hasCompute &&
       survivor === undefined &&
@@ -108,14 +105,15 @@ function whatIsLeft({
     .join(', ');
 }
 
-function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPartialSegments }: RescueEntry) {
+function howItGoesOn(entry: RescueEntry) {
+  const { survivor, source, waitsFor, lacksPreviousRecord, readsPartialSegments } = entry;
   const remote = readsPartialSegments === true ? 'remote storage' : 'whole segments in remote storage';
   const from = source === undefined ? "at the pageserver's position" : `after the WAL of safekeeper ${source}`;
   return [
     survivor === undefined
-      ? `${from}, plus any later WAL from ${remote} or a running compute`
+      ? `${from}, plus any later WAL from ${readsRemoteWal(entry) ? `${remote} or ` : ''}a running compute`
       : `from safekeeper ${survivor}, which is copied to the others`,
-    survivor === undefined && "remote WAL is used only if it is proven to continue the pageserver's WAL",
+    readsRemoteWal(entry) && "remote WAL is used only if it is proven to continue the pageserver's WAL",
     waitsFor !== undefined &&
       'only if the ancestor timeline gets its WAL up to the branch point back; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
@@ -124,9 +122,9 @@ function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPar
 }
 
 function whatIsLost(entry: RescueEntry, nowMs: number) {
-  const { survivor, remoteLsn, walLostBytes, walReplacedBytes, foreignTerm, lostBranches, times } = entry;
+  const { remoteLsn, walLostBytes, walReplacedBytes, foreignTerm, lostBranches, times } = entry;
   const others =
-    survivor === undefined && remoteLsn === undefined ? 'remote storage or a running compute' : 'a running compute';
+    readsRemoteWal(entry) && remoteLsn === undefined ? 'remote storage or a running compute' : 'a running compute';
   const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
   const remoteEndLsn = endOfRemoteCommits(entry);
   const texts = [
@@ -165,6 +163,9 @@ function whatIsUnknown(entry: RescueEntry) {
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
+    mayLack &&
+      entry.skipsRemoteWal === true &&
+      'whether remote storage has later commits: the rescue does not read it, because WAL of another history may be there; to keep those files, copy them before new WAL overwrites them',
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",

@@ -54,7 +54,7 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
   const hasIt = (log: Log | undefined) => log !== undefined && commonLength(log, left) >= left.end;
   const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
   return (
-    (unknown.includes("survivor's last segment") && hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
+    (/survivor's last segment|does not read it/.test(unknown) && hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
     (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine) ||
     (/quarantine\/[^,]*leaves them unused/.test(unknown) && isInQuarantine)
   );

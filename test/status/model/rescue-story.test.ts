@@ -33,6 +33,13 @@ test('a plan says when its replica could not be compared with the pageserver', (
   expect(told({ survivor: 1 })['Unknown']).not.toContain('compared');
 });
 
+test('a plan that skips remote storage says so, and promises nothing from there', () => {
+  const { Unknown, ...promises } = told({ skipsRemoteWal: true, walLostBytes: 1 });
+  expect(Unknown).toMatch(/remote storage .* does not read it/);
+  expect(Object.values(promises).join()).not.toContain('remote');
+  expect(told({ walLostBytes: 1 })['Goes on']).toContain('remote storage');
+});
+
 test('a plan without any known commit says that it leaves replicas in quarantine unused', () => {
   expect(told({ restarts: [1], committedLsn: '0/0' })['Unknown']).toMatch(/quarantine.* unused/);
   expect(told({ restarts: [1], walLostBytes: 1 })['Unknown']).toMatch(/quarantine.* uses/);

@@ -12,6 +12,7 @@ import {
   type RescueInput,
   type RescuePlan,
   restartsOf,
+  skipsRemoteWal,
 } from '../../../domain/rescue/rescue-plan.ts';
 import { isGivenUp, nextRescueStep, skipUpload } from '../../../domain/rescue/rescue-step.ts';
 import { isUnderWay, mayCancel, type Rescue, shownPhaseOf } from '../../../domain/rescue/rescue.ts';
@@ -254,6 +255,7 @@ function entryOf(
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
     refusesUnseenCompute: refusesUnseenCompute(input, plan) || undefined,
+    skipsRemoteWal: skipsRemoteWal(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:
