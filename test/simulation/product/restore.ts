@@ -280,7 +280,7 @@ export class Restore {
         const putBack = async (_map: unknown, committedLsn: bigint) => {
           if (replica.damage !== undefined) return false;
           replica.commit = Math.max(replica.commit, Math.round(positionAt(Number(committedLsn))));
-          await change(() => (takeOut(timeline, replica), safekeeper.install(timeline, replica)));
+          await change(() => (takeOut(timeline, replica), replace(safekeeper, timeline, replica)));
           return true;
         };
         return { status: toReplicaStatus(statusOf(timeline, safekeeper, replica)), putBack };
@@ -308,16 +308,15 @@ export class Restore {
         const [start, end] = [seed.lsn, seed.relayUntilLsn ?? seed.lsn].map((lsn) => positionAt(Number(lsn)));
         const membership = { generation, members: members.map((member) => Number(member.id)) };
         await change(() =>
-          safekeeper.install(timelineOf(id), seedReplica(Number(writerOf(seed)), start!, end!, membership)),
+          replace(safekeeper, timelineOf(id), seedReplica(Number(writerOf(seed)), start!, end!, membership)),
         );
         return undefined;
       },
-      setAside: async (id) => (await change(() => disk.delete(timelineOf(id))), 'quarantine'),
+      setAside: async (id) => (await change(() => moveToQuarantine(safekeeper, timelineOf(id))), 'quarantine'),
       seal: (id) =>
         change(() => {
           const timeline = timelineOf(id);
-          if (disk.has(timeline)) putIn(timeline, disk.get(timeline)!);
-          disk.delete(timeline);
+          moveToQuarantine(safekeeper, timeline);
           marks.seals.add(timeline);
         }),
       unseal: (id) => change(() => marks.seals.delete(timelineOf(id))),
@@ -365,9 +364,19 @@ export class Restore {
       adopt(replica, { generation, members: members.map(numberOf), newMembers: newMembers?.map(numberOf) });
     }
     if (!(await neon.transfer({ by: 'restore', timeline, donor, recipient, replica }, signal))) throw broken;
-    recipient.install(timeline, replica);
+    replace(recipient, timeline, replica);
     return { safekeeperHost: host };
   };
+}
+
+function moveToQuarantine({ disk }: Safekeeper, timeline: Timeline): void {
+  if (disk.has(timeline)) setCopies(disk, timeline, [...copiesOf(disk, timeline), disk.get(timeline)!]);
+  disk.delete(timeline);
+}
+
+function replace(safekeeper: Safekeeper, timeline: Timeline, replica: Replica): void {
+  moveToQuarantine(safekeeper, timeline);
+  safekeeper.install(timeline, replica);
 }
 
 function idOf({ id }: Timeline): TenantTimelineId {
