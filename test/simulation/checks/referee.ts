@@ -138,7 +138,7 @@ export class Referee {
     const { neon, network, kubernetes } = this.world;
     const lastCopies = new LastCopies(this.world);
     neon.on('truncation', (...where) => findings.add(lastCopies.ofTruncation(...where)));
-    const seals = new Seals(this.world);
+    const seals = new Seals(this.world, this.knowledge);
     neon.on('restored', (safekeeper, heard) => findings.add(seals.ofRestoredStart(safekeeper, heard)));
     neon.on('copy', (copy) => this.unfenced.note(copy));
     neon.on('deletion', (safekeeper) => findings.add(this.removals.ofDeletion(safekeeper)));

@@ -3,15 +3,18 @@ import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
+import type { Knowledge } from './knowledge.ts';
 import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
 /** A replica that has only lost old WAL files votes honestly. Its seal stops commits for good where no copy can follow. */
 export class Seals {
   private readonly world: World;
+  private readonly knowledge: Knowledge;
   /** For each run of `restore`, the timelines whose replica was irreplaceable when it began. */
   private readonly atStart = new WeakMap<object, Timeline[]>();
 
-  constructor(world: World) {
+  constructor(world: World, knowledge: Knowledge) {
+    this.knowledge = knowledge;
     this.world = world;
     world.neon.on('pod', () => {
       for (const each of world.neon.safekeepers)
@@ -37,7 +40,11 @@ export class Seals {
       if (isDisputed || !seals.has(timeline) || !timeline.members.every(isHeard)) continue;
       if (!this.lacksDonors(timeline, id)) continue;
       const detail = `safekeeper ${id}: ${describeReplicas(world, timeline)}`;
-      yield { kind: 'restore seals an honest replica that nothing can replace', detail };
+      // Of a member that the operator has never seen, it expects the commits that all others have had.
+      const assuming = {
+        'Members were seen': this.knowledge.identified.has(id) || this.knowledge.knowsMembers(timeline),
+      };
+      yield { kind: 'restore seals an honest replica that nothing can replace', detail, assuming };
     }
   }
 
