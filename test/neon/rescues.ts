@@ -141,7 +141,7 @@ async function rollBack(site: Site): Promise<void> {
 }
 
 /** All disks are lost, and a new compute writes a second history from the start of a branch. */
-async function startWithoutRows(site: Site): Promise<Branch> {
+async function startWithoutRows(site: Site, meanwhile?: () => Promise<void>): Promise<Branch> {
   const branch = await used(site, 'branch');
   await rest(site.main);
   await restart(branch);
@@ -152,6 +152,7 @@ async function startWithoutRows(site: Site): Promise<Branch> {
   await until('empty replicas', async () => (await Promise.all(IDS.map((id) => branch.replica(id)))).every(Boolean));
   await untilLost(site);
   await branch.kill();
+  await meanwhile?.();
   await branch.start();
   site.check((await branch.lostRows()).length > 0, 'the new compute has all rows');
   await branch.sql('create table unread as select generate_series(1, 100000)');
@@ -339,6 +340,51 @@ const RESCUES: Readonly<Record<string, History>> = {
       });
       const { compute } = await planOf();
       site.check(compute === undefined || compute === 'Foreign', `the compute is ${compute}`);
+    },
+  },
+
+  'disks from before a rescue return, and a new compute starts on them': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      await startWithoutRows(site, async () => {
+        const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+        await rescue(site);
+        await strike(site, IDS, undefined, snapshots);
+      });
+      await untilLost(site);
+      await rescue(site, '--delete-outdated');
+    },
+  },
+
+  'the pageserver crashes too, after a machine has died with the compute and two disks while the third lags': {
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      const survivor = site.safekeeper(1);
+      await site.neon.upload();
+      await main.commits(20);
+      const rows = [...main.rows];
+      await main.untilLevel();
+      survivor.stall();
+      survivor.cutFromComputes();
+      await main.commits(20);
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilIngested();
+      await site.killSilently(main);
+      await Promise.all([2, 3].map((id) => site.safekeeper(id).replaceDisk()));
+      await Promise.all([2, 3].map((id) => site.safekeeper(id).start()));
+      survivor.cutFromComputes(false);
+      await untilLost(site);
+      const planOf = async () => (await site.kubernetes!.timelineObject(main.timeline)).status.rescue;
+      site.check(!(await within(70, async () => (await planOf()).foreignTerm)), 'the dead compute counts as a new one');
+      site.check((await main.replica(1)).walreceivers[0]?.status === 'Streaming', 'the dead compute is not listed');
+      const { pageserverLsn } = await planOf();
+      await crashPageserver(site);
+      main.keepOnly(rows);
+      await until('a new plan', async () => ((await planOf()).pageserverLsn ?? pageserverLsn) !== pageserverLsn);
+      await rescue(site);
     },
   },
 

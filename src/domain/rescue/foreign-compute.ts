@@ -120,7 +120,7 @@ export function knownForeignTerm(input: Evidence, planned: Term | undefined): Te
 /** Whether a replica shows that the term's WAL goes on: the pageserver has read it, or it belongs to the history that is kept. */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);
-  if (logs.some((log) => log.lastLogTerm === term && hasFed(log, ingested))) return true;
+  if (logs.some((log) => log.lastLogTerm === term && (hasFed(log, ingested) || isComputeProven(log)))) return true;
   if (term !== doubtedTerm || baseline === undefined) return false;
   return logs.some((log) => hasWal(log) && log.lastLogTerm >= term && relate(baseline, log).kind === 'Extension');
 }
@@ -141,10 +141,20 @@ function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   return differsFromPageserver(log) && (isAfter || termHistory.some(isNew));
 }
 
-function endsBeforePageserver(
-  input: Evidence,
-  { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
-): boolean {
+/**
+ * Whether the pageserver has a commit that the replica's connected compute has made. A connection is required because another compute may
+ * have got the same term.
+ */
+function isComputeProven({ compute, term, termHistory, sharedCommit }: ReplicaStatus): boolean {
+  const elected = termHistory?.at(-1);
+  if (compute !== 'Streaming' || elected?.term !== term) return false;
+  return sharedCommit?.continuity === 'Yes' && sharedCommit.lsn >= elected.lsn;
+}
+
+function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
+  // A lagging replica looks the same if its compute's machine has died, because the connection then stays open for minutes.
+  if (isComputeProven(log)) return false;
+  const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;
   // A replica is also behind the pageserver while a healthy compute is still sending the replica its missing WAL. Rule that case out by the
   // replica's `peer_horizon_lsn`: a healthy compute has set it to an LSN after the end of the replica's WAL.
