@@ -4,6 +4,7 @@ import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { readSmallFile, writeFileDurably } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
+import { hasWal } from '../domain/history/history.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { ReplicaStatus } from '../domain/observation.ts';
@@ -74,7 +75,17 @@ async function listReplicas(files: FileSystem, quarantine: string): Promise<stri
   return entries.map(({ name }) => name).filter((name) => !name.endsWith(TAIL_SUFFIX) && !name.endsWith(SPARE_SUFFIX));
 }
 
-/** The replica of the timeline that went into quarantine last. */
+/** Skips replicas without WAL, such as seeds and those that a waiting compute has created, because they would hide an earlier replica. */
+async function lastWithWal(files: FileSystem, id: TenantTimelineId, paths: readonly string[], signal: AbortSignal) {
+  for (const path of paths.toReversed()) {
+    const replica = await readReplica(files, path, undefined, signal);
+    if (replica === undefined || formatTenantTimelineId(replica.controlFile) !== formatTenantTimelineId(id)) break;
+    if (hasWal(ownStatus(replica))) return { path, replica };
+  }
+  return undefined;
+}
+
+/** Of the timeline's replicas with WAL, the one that went into quarantine last. */
 export async function findSetAside(
   { files, dataDirectory }: Pick<TimelineMap, 'files' | 'dataDirectory'>,
   id: TenantTimelineId,
@@ -84,11 +95,14 @@ export async function findSetAside(
   const names = (await listReplicas(files, parent)).filter((name) =>
     name.startsWith(`${id.tenantId}_${id.timelineId}_`),
   );
-  const last = names.sort().at(-1);
-  const path = join(parent, last ?? '');
-  const replica = last === undefined ? undefined : await readReplica(files, path, undefined, signal);
-  if (replica === undefined || formatTenantTimelineId(replica.controlFile) !== formatTenantTimelineId(id))
-    return undefined;
+  const found = await lastWithWal(
+    files,
+    id,
+    names.sort().map((name) => join(parent, name)),
+    signal,
+  );
+  if (found === undefined) return undefined;
+  const { path, replica } = found;
   const moveBack = async (map: TimelineMap, committedLsn: Lsn) => {
     const claim = map.markCreation(id, { generation: replica.controlFile.membership.generation, ignore: false });
     if (claim.kind !== 'Marked') return;

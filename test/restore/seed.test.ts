@@ -76,20 +76,28 @@ test('nor while a member that was not given up does not respond', async () => {
   expect(filesOf(data.path, FIRST).has('safekeeper.control')).toBe(false);
 });
 
-test('a sealed replica with more than the seed is put back, and its WAL is marked as committed', async () => {
-  using data = temporaryData();
-  await using first = await startPeer(1, []);
-  await using second = await startPeer(2, []);
-  await place(data.path, FIRST);
-  const [file, directory] = [controlFileIn(data.path), directoryOf(data.path, FIRST)];
-  const startLsn = file.timelineStartLsn;
-  writeFileSync(join(directory, 'safekeeper.control'), encodeControlFile({ ...file, commitLsn: startLsn }));
-  mkdirSync(join(data.path, 'quarantine'));
-  renameSync(directory, join(data.path, 'quarantine', `${TENANT}_${FIRST}_1`));
-  mkdirSync(directory);
-  writeFileSync(join(directory, SEAL_FILE_NAME), '');
-  const baseline = { startLsn, commitLsn: FAR, endLsn: FAR, term: file.term, terms: file.termHistory, generation: 0 };
-  const { outcomes } = await run(data.path, [first, second], toldOf({ lsn: startLsn }, baseline));
-  expect(outcomes.get(FIRST)).toMatchObject({ kind: 'Restored', flushLsn: controlFileIn(data.path).commitLsn });
-  expect(controlFileIn(data.path).commitLsn).toBeGreaterThan(startLsn);
-});
+test.each(['alone', 'under an empty one'])(
+  'a sealed replica with more than the seed, %s, is put back as committed',
+  async (where) => {
+    using data = temporaryData();
+    await using first = await startPeer(1, []);
+    await using second = await startPeer(2, []);
+    await place(data.path, FIRST);
+    const [file, directory] = [controlFileIn(data.path), directoryOf(data.path, FIRST)];
+    const startLsn = file.timelineStartLsn;
+    writeFileSync(join(directory, 'safekeeper.control'), encodeControlFile({ ...file, commitLsn: startLsn }));
+    mkdirSync(join(data.path, 'quarantine'));
+    renameSync(directory, join(data.path, 'quarantine', `${TENANT}_${FIRST}_1`));
+    if (where !== 'alone') {
+      const empty = join(data.path, 'quarantine', `${TENANT}_${FIRST}_2`);
+      mkdirSync(empty);
+      writeFileSync(join(empty, 'safekeeper.control'), encodeControlFile({ ...file, commitLsn: 0n, termHistory: [] }));
+    }
+    mkdirSync(directory);
+    writeFileSync(join(directory, SEAL_FILE_NAME), '');
+    const baseline = { startLsn, commitLsn: FAR, endLsn: FAR, term: file.term, terms: file.termHistory, generation: 0 };
+    const { outcomes } = await run(data.path, [first, second], toldOf({ lsn: startLsn }, baseline));
+    expect(outcomes.get(FIRST)).toMatchObject({ kind: 'Restored', flushLsn: controlFileIn(data.path).commitLsn });
+    expect(controlFileIn(data.path).commitLsn).toBeGreaterThan(startLsn);
+  },
+);

@@ -1,5 +1,5 @@
 import type { Response, Server } from '../machine/network.ts';
-import { compareLogs, EMPTY_LOG, type Log, prefixOf } from './log.ts';
+import { compareLogs, EMPTY_LOG, lastTermOf, type Log, prefixOf } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -69,9 +69,11 @@ export function setCopies(disk: Disk, timeline: Timeline, copies: readonly Repli
   else marksOf(disk).quarantine.delete(timeline);
 }
 
-/** The whole replica that went to quarantine last. */
+/** The whole replica with WAL that went to quarantine last. */
 export function setAsideOf(disk: Disk, timeline: Timeline): Replica | undefined {
-  return copiesOf(disk, timeline).findLast(({ tail }) => tail === undefined);
+  return copiesOf(disk, timeline).findLast(
+    ({ tail, log, start = 0 }) => tail === undefined && log.end > start && lastTermOf(log) > 0,
+  );
 }
 
 /** Neon's `control_file_save_interval`, and the records of a segment, after which it saves sooner. */
