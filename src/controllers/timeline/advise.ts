@@ -69,7 +69,10 @@ export function factsOf(context: ReconcileContext, judged: Judged): Facts {
         maxUnavailable: spec.recovery.maxUnavailablePercent / 100,
       }),
     replacedMajority: replacedMajority(context),
-    holders: planned.replicas.map(({ id }) => id).filter((id) => context.record.memberFacts.holders.includes(id)),
+    holders: planned.replicas
+      .map(({ id }) => id)
+      .filter((id) => context.record.memberFacts.holders.includes(id))
+      .map((id) => (context.cluster.safekeepers.has(id) ? id : undefined)),
     unheard: planned.replicas.filter(isUnheard).map(({ id }) => id),
     lastResort: findLastResort(context, judged),
   };

@@ -61,8 +61,11 @@ export interface TimelineTrouble {
    * are too few for a majority.
    */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
-  /** The safekeepers on which the operator has seen the timeline, even if their replica is bad, lost or unreachable now. */
-  readonly holders?: readonly SafekeeperId[];
+  /**
+   * The safekeepers on which the operator has seen the timeline, even if their replica is bad, lost or unreachable now. Undefined stands
+   * for one that has left the cluster.
+   */
+  readonly holders?: ReadonlyArray<SafekeeperId | undefined>;
   /** Members that give no usable response. */
   readonly unheard?: readonly SafekeeperId[];
   /** What a person can do instead, if the timeline's rescue is stalled and may be given up. */
@@ -266,8 +269,8 @@ const PLACEHOLDER = 'ID';
  * its replica unseen. A timeline has an odd number of members, usually three, so two ids get one placeholder. Without the lost member in
  * the list, the timeline would wrongly count as safe.
  */
-function nameMembers(holders: readonly SafekeeperId[]): Advice {
-  const members: Array<number | string> = holders.map(Number);
+function nameMembers(holders: ReadonlyArray<SafekeeperId | undefined>): Advice {
+  const members = holders.map((id) => (id === undefined ? PLACEHOLDER : Number(id)));
   while (members.length < USUAL_MEMBER_COUNT || members.length % 2 === 0) members.push(PLACEHOLDER);
   const explained = members.includes(PLACEHOLDER) ? `, with an id in place of each "${PLACEHOLDER}"` : '';
   return { text: `Set the members with this patch${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
