@@ -16,7 +16,8 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
  */
 const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
-const NO_EFFECT = 'the storage controller reports that it has finished, but the replicas still list other members';
+const NO_EFFECT =
+  'the storage controller reports that the migration has finished, but the replicas still list other members';
 /** How long all requests pause after one got no response, for example because the storage controller restarts. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
@@ -34,7 +35,7 @@ export interface MigrationsOptions {
   readonly closed: AbortSignal;
 }
 
-/** Failed requests for one timeline since the last success. */
+/** The requests for one timeline that have failed in a row, or have had no effect. */
 export interface FailedMigration extends Pick<Migration, 'kind'> {
   readonly count: number;
   /** Monotonic time in ms from which the request may be repeated. */

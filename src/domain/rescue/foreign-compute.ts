@@ -32,7 +32,7 @@ export const REFILL_STALL_MS = 5_000;
  * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of five signs reveals
  * such a compute:
  * - The compute's WAL contradicts the baseline.
- * - The compute is writing to disks from before the last rescue.
+ * - The compute is connected to a disk from before the last rescue, whose WAL differs from the pageserver's.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
  * - The compute's term history shows that it was elected without known commits, by replicas that have been lost since.
@@ -70,11 +70,11 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Whether a compute is writing to a replica from before the seeds of the last rescue. A compute that the seeds have elected does not count:
- * its term history begins at the seeds' start, and it writes that history to every replica that it reaches.
+ * Whether a compute is connected to a replica from before the seeds of the last rescue, and has another history there. Terms cannot tell:
+ * the compute from before that rescue may return with its old disk, and a new compute may have got the same term.
  */
 function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
-  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
+  if (baseline === undefined || baseline.replacedBytes !== undefined || !differsFromPageserver(log)) return false;
   return beginsEarlier(log, baseline) && log.compute === 'Streaming' && log.lastLogTerm === log.term;
 }
 
@@ -142,13 +142,13 @@ function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
 }
 
 /**
- * Whether the pageserver has a commit that the replica's connected compute has made. A connection is required because another compute may
- * have got the same term.
+ * Whether the pageserver has the replica's very last commit, and that commit is from the term of the connected compute. An earlier commit
+ * would prove nothing, because a second compute with the same term may have appended its own WAL.
  */
-function isComputeProven({ compute, term, termHistory, sharedCommit }: ReplicaStatus): boolean {
+function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }: ReplicaStatus): boolean {
   const elected = termHistory?.at(-1);
   if (compute !== 'Streaming' || elected?.term !== term) return false;
-  return sharedCommit?.continuity === 'Yes' && sharedCommit.lsn >= elected.lsn;
+  return sharedCommit?.continuity === 'Yes' && sharedCommit.lsn >= elected.lsn && sharedCommit.askedLsn >= flushLsn;
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {

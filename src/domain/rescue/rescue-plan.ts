@@ -184,6 +184,8 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   const foreignTerm = knownForeignTerm(input, earlier?.foreignTerm);
   const committedLsn = furthestCommit(input, foreignTerm, earlier);
   const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
+  const replacedBytes = (baseline?.replacedBytes ?? 0n) + tailBytes;
+  const isSkipped = skipsRemoteWal(input, { survivor, lsn, replacedBytes, foreignTerm });
   const plan = {
     survivor,
     source,
@@ -191,12 +193,12 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     committedLsn,
     lostBranches: lostBranchesOf(input, lsn, earlier),
     pageserverLsn: position?.highestLsn,
-    remoteLsn,
+    remoteLsn: isSkipped ? INVALID_LSN : remoteLsn,
     unusedRemoteLsn: input.unusedRemoteLsn,
-    readsPartialSegments: survivor === undefined && readerOf(input) !== undefined,
+    readsPartialSegments: survivor === undefined && !isSkipped && readerOf(input) !== undefined,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm,
-    replacedBytes: (baseline?.replacedBytes ?? 0n) + tailBytes,
+    replacedBytes,
     absent: replicas.flatMap((replica) => (isAbsent(replica) ? replica.id : [])),
     deletes: replicas.flatMap(({ id, status }) =>
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
@@ -321,7 +323,10 @@ export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput,
 }
 
 /** Whether the rescue would not even look for WAL in remote storage, because WAL of another history may be there. */
-export function skipsRemoteWal(input: RescueInput, plan: RescuePlan): boolean {
+export function skipsRemoteWal(
+  input: RescueInput,
+  plan: Pick<RescuePlan, 'survivor' | 'lsn' | 'replacedBytes' | 'foreignTerm'>,
+): boolean {
   if (plan.survivor !== undefined) return mayStorageDiffer(input.baseline);
   return isRemoteWalForeign(input, plan, plan.lsn);
 }

@@ -166,7 +166,9 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
  * from such a replica, and would wait for these safekeepers for ever.
  */
 function replacedFormerMembers({ observation, members, replaced = [] }: RescueInput): SafekeeperId[] {
-  const listed = answersOf(observation).flatMap(({ status }) => status.membership.members.map(({ id }) => id));
+  const listed = answersOf(observation).flatMap(({ status: { membership } }) =>
+    [...membership.members, ...(membership.newMembers ?? [])].map(({ id }) => id),
+  );
   return replaced.filter((id) => listed.includes(id) && !members.all.includes(id));
 }
 

@@ -89,6 +89,35 @@ test.each([{ replacedEndLsn: 9_000n }, { replacedBytes: 1n }])(
   },
 );
 
+test('a plan counts on no remote WAL in a segment that a refused compute has filled', () => {
+  const changes = { baseline: baselineOf(written(1_000, [3, 1])), remoteLsn: 2n ** 25n };
+  const { plan } = situation({ ...ALL_LOST, 1: written(2 ** 24 + 500, [3, 1], [4, 800]) }, changes);
+  expect(plan).toMatchObject({ foreignTerm: 4n, remoteLsn: 0n });
+});
+
+test.each([
+  ['its last commit', { continuity: 'Yes', lsn: 760n, askedLsn: 800n }, undefined],
+  ['only a commit of an earlier term', { continuity: 'Yes', lsn: 460n, askedLsn: 800n }, 3n],
+  ['a commit before the end of its WAL', { continuity: 'Yes', lsn: 660n, askedLsn: 700n }, 3n],
+  ['no commit to compare', { continuity: 'Unknown', lsn: 800n, askedLsn: 800n }, 3n],
+])('the verdict on a silent compute behind a pageserver that has %s', (_name, sharedCommit, foreignTerm) => {
+  const lagging = changed(written(800, [2, 1], [3, 500]), { compute: 'Streaming', sharedCommit });
+  const { input, plan } = situation({ ...ALL_LOST, 1: lagging });
+  expect(plan.foreignTerm).toBe(foreignTerm);
+  expect(planRescue(input, '', { ...plan, foreignTerm: 3n }).foreignTerm).toBe(foreignTerm);
+});
+
+test.each([
+  ['No', 3n],
+  ['Yes', undefined],
+  ['Unknown', undefined],
+])('a compute on a disk from before the seeds is refused only for its bytes: %s', (continuity, foreignTerm) => {
+  const baseline = baselineOf(written(1_000, [3, 1]), { startLsn: 1_000n, terms: [], rescue: 'a', decidedLsn: 1_000n });
+  const sharedCommit = { continuity, lsn: 960n, askedLsn: 1_000n };
+  const old = changed(written(1_500, [3, 1]), { compute: 'Streaming', sharedCommit });
+  expect(situation({ ...ALL_LOST, 1: old }, { baseline }).plan.foreignTerm).toBe(foreignTerm);
+});
+
 test('a compute that is still sending WAL is not taken for one without it', () => {
   const each = at(800, { compute: 'Streaming' });
   const { plan } = situation({ 1: each, 2: each, 3: LOST }, { sinceMs: NOW_MS, memory: EMPTY_MEMORY });
