@@ -157,7 +157,13 @@ export class Safety {
       const replica = safekeeper.replica(timeline);
       // A seed, or a replica from quarantine, owes only what the decision keeps.
       const rescue = rescueOf(world, timeline);
-      const owed = isUnderWay(rescue) ? Math.floor(parsePosition(rescue!.keepLsn!)) : Infinity;
+      // A disk that has returned by itself with all known commits is judged as if no rescue ran.
+      const seemsWhole = (known: string) =>
+        safekeeper.isRolledBack(timeline) && !!replica && !replica.start && replica.log.end >= parsePosition(known);
+      const owed =
+        isUnderWay(rescue) && !seemsWhole(rescue!.committedLsn)
+          ? Math.floor(parsePosition(rescue!.keepLsn!))
+          : Infinity;
       const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits && !timeline.isGivenUp;
       const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < Math.min(owed, timeline.promiseOf(id).stored);
       if (!isOwed || !lacksCommits || seals.has(timeline)) continue;
