@@ -48,6 +48,8 @@ const rosterSchema = z.object({
   peers: z.array(peerSchema).max(2 * bounds.safekeeperCountMax),
   /** Safekeepers that are gone for good. */
   replaced: z.array(safekeeperId()),
+  /** The safekeepers that take their places. Absent in a roster of release 0.3.0 or earlier. */
+  successors: z.array(safekeeperId()).optional(),
   /** Members of timelines without a membership configuration. */
   memberSets: z.array(z.array(safekeeperId())),
   /** No safekeeper is known to have ever had a timeline. */

@@ -208,8 +208,8 @@ async function restoreUntilChange(options: Options, roster: Roster | undefined, 
 }
 
 async function place(options: Options, given: Roster | undefined): Promise<Placement> {
+  if (given === undefined) return await placeByFlags(options);
   const id = await idOf(options, given);
-  if (given === undefined) return await placeByFlags(options, id);
   const placement = placementOf((await withLedger(options, given)).roster, id);
   let last: { readonly roster: Roster; readonly ledger: unknown; readonly told: Told } | undefined;
   const readTold = async () => {
@@ -231,12 +231,12 @@ async function withLedger(options: Options, roster: Roster) {
  * The placement for a pod without a usable roster, such as one that was created while no operator ran. Its peers come from the
  * flags, and its baselines from the ledger.
  */
-async function placeByFlags(options: Options, id: number | undefined): Promise<Placement> {
+async function placeByFlags(options: Options): Promise<Placement> {
   const unused = parseRoster(await options.readAnnotation());
   const isCopy = unused !== undefined && isForeign(unused, options.address);
   const ledger = isCopy ? NO_LEDGER : await options.ledger.read(unused);
   const onDisk = ledger.entries.size === 0 ? [] : await options.own.timelineIds();
-  const told = toldByLedger(ledger, onDisk.map(formatTenantTimelineId), id);
+  const told = toldByLedger(ledger, onDisk.map(formatTenantTimelineId));
   return told.timelines.size === 0 ? BY_FLAGS : { ...BY_FLAGS, options: { readTold: async () => told } };
 }
 

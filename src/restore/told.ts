@@ -19,11 +19,14 @@ export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | 
   const accepted = new Map(
     (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
   );
+  // A timeline lists as its successors all members that were never seen with a replica. One of them may be an old member that has lost its
+  // replica, and must not start without it. Only `spec.replace`, which the roster repeats, says who really is a successor.
+  const successor = roster.successors?.every((each) => each !== id) === true ? undefined : id;
   // If the roster names all timelines, ignore those that only the ledger has. A timeline that was given up leaves the roster
   // before it leaves the ledger.
-  const timelines = fromLedger(roster.namesAllTimelines === true ? [] : entries.keys(), entries, id, accepted);
+  const timelines = fromLedger(roster.namesAllTimelines === true ? [] : entries.keys(), entries, successor, accepted);
   for (const group of roster.timelines ?? []) {
-    const common = commonOf(group, id);
+    const common = commonOf(group, successor);
     for (const [at, name] of group.names.entries()) {
       const stored = common.isDeleted ? undefined : entries.get(name)?.packed;
       add(timelines, name, common, [group.positions?.[at] ?? '', stored ?? ''], accepted.get(name));
@@ -36,8 +39,8 @@ export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | 
  * What the ledger says about the timelines on the disk, for a pod without a roster. Other timelines are left out, because nothing
  * then shows that this safekeeper belongs to the ledger's cluster.
  */
-export function toldByLedger({ entries }: LedgerContent, onDisk: readonly string[], id: number | undefined): Told {
-  return { timelines: fromLedger(onDisk, entries, id, new Map()), expectsTimelines: false };
+export function toldByLedger({ entries }: LedgerContent, onDisk: readonly string[]): Told {
+  return { timelines: fromLedger(onDisk, entries, undefined, new Map()), expectsTimelines: false };
 }
 
 export function knowsAllTimelines({ namesAllTimelines, storesAllTimelines }: Roster): boolean {
@@ -52,7 +55,7 @@ export function parseName(name: string): TenantTimelineId | undefined {
 function fromLedger(
   names: Iterable<string>,
   entries: LedgerContent['entries'],
-  id: number | undefined,
+  successor: number | undefined,
   accepted: ReadonlyMap<string, AcceptedLoss>,
 ): Map<string, ToldTimeline> {
   const timelines = new Map<string, ToldTimeline>();
@@ -60,16 +63,16 @@ function fromLedger(
   for (const name of names) {
     const entry = entries.get(name);
     if (entry === undefined) continue;
-    const common = commons.get(entry.memberFacts) ?? commonOf(groupOf(entry.memberFacts), id);
+    const common = commons.get(entry.memberFacts) ?? commonOf(groupOf(entry.memberFacts), successor);
     commons.set(entry.memberFacts, common);
     add(timelines, name, common, ['', common.isDeleted ? '' : entry.packed], accepted.get(name));
   }
   return timelines;
 }
 
-function commonOf(group: Omit<TimelineGroup, 'names'>, id: number | undefined): Common {
+function commonOf(group: Omit<TimelineGroup, 'names'>, successor: number | undefined): Common {
   const { members, successors = [], hasGeneration = false, isDeleted = false, needsSeeds = false } = group;
-  const isSuccessor = successors.some((each) => each === id);
+  const isSuccessor = successors.some((each) => each === successor);
   return { members: members?.map(toSafekeeperId), hasGeneration, isDeleted, needsSeeds, isSuccessor };
 }
 

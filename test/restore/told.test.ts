@@ -18,3 +18,20 @@ test.each([
   const { timelines } = toldBy(roster as never, { entries: new Map([[NAME, entry]]) } as never, 1);
   expect(timelines.get(NAME)!.positions().baseline!.endLsn).toBe(endLsn);
 });
+
+test.each([
+  ['the new safekeeper', [4], 4, true],
+  ['an old member', [4], 2, false],
+  ['a safekeeper that spec.replace no longer names', [], 4, false],
+  ['any of them, with a roster of release 0.3.0', undefined, 2, true],
+])(
+  'of the members that were never seen with a replica, may %s start without one?',
+  (_, successors, id, isSuccessor) => {
+    const memberFacts = { ...NO_MEMBER_FACTS, members: [2n, 3n, 4n], holders: [3n], replaced: [1n] };
+    const ledger = { entries: new Map([[NAME, { memberFacts, packed: '' }]]) };
+    for (const timelines of [[], [{ names: [NAME], members: [2, 3, 4], successors: [2, 4] }]])
+      expect(toldBy({ id, successors, timelines } as never, ledger as never, id).timelines.get(NAME)).toMatchObject({
+        isSuccessor,
+      });
+  },
+);
