@@ -215,9 +215,9 @@ export class TimelineRestore implements AsyncDisposable {
     }
     const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
     if (isAccused || mayBeHollow(present, this.known)) {
-      const { positions } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
+      const { positions, members } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
       const outdated =
-        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions());
+        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions(), members);
       const hollow =
         outdated === undefined
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)

@@ -77,6 +77,26 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     },
   },
 
+  'the operator is installed while one pod is absent': {
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      const kubernetes = site.kubernetes!;
+      await site.safekeeper(3).stop();
+      await main.commits();
+      await kubernetes.installAnew();
+      await until(
+        'two members',
+        async () => (await kubernetes.timelineObject(main.timeline))?.status?.redundancy === '2/2',
+      );
+      await until('a roster', async () => (await kubernetes.clusterStatus()).protection?.timelines?.exist);
+      await until('the webhook', () => site.safekeeper(3).wouldBeInjected());
+      await site.safekeeper(3).start();
+      if (isSealed(site, 3, main)) throw new Error('a replica that only lags is sealed');
+      await site.untilWhole();
+    },
+  },
+
   // The safekeeper goes on from the commit in its control file. The compute sends the later WAL again, and the earlier WAL reads as zeros.
   'each safekeeper in turn loses its WAL files under a writing compute': {
     isQuick: true,

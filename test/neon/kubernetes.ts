@@ -38,15 +38,29 @@ export class Kubernetes {
     await kubectl('patch', 'service', `${SYSTEM}-webhook`, '-n', SYSTEM, '-p', external);
     await kubectl('run', 'operator', '--image=operator', '-n', SYSTEM, '--overrides', JSON.stringify(RESTRICTED));
     await kubectl('wait', '--for=condition=Established', 'crd', '--all');
+    await kubernetes.createCluster(spec);
+    await kubernetes.restartOperator();
+    return kubernetes;
+  }
+
+  /** Starts an operator that has never seen the safekeepers. */
+  async installAnew(): Promise<void> {
+    const { spec } = await this.call(`${API}/safekeeperclusters/neon`);
+    await this.killOperator();
+    await this.call(`${API}/safekeeperclusters`, 'DELETE');
+    await this.deleteTimelines();
+    await this.createCluster(spec);
+    await this.restartOperator();
+  }
+
+  private async createCluster(spec: object): Promise<void> {
     const cluster = {
       apiVersion: 'safekeeper.dev/v1alpha1',
       kind: 'SafekeeperCluster',
       metadata: { name: 'neon' },
       spec,
     };
-    await until('the cluster object', () => kubernetes.call(`${API}/safekeeperclusters`, 'POST', cluster));
-    await kubernetes.restartOperator();
-    return kubernetes;
+    await until('the cluster object', () => this.call(`${API}/safekeeperclusters`, 'POST', cluster));
   }
 
   /** As a kubelet registers its node, and the node controller then lifts the taint of a new one. */

@@ -1,6 +1,7 @@
 import { lastUpTo } from '../fingerprint.ts';
+import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
-import { type Generation, INVALID_GENERATION } from '../membership.ts';
+import { type Generation, INVALID_GENERATION, USUAL_MEMBER_COUNT } from '../membership.ts';
 import { answersOf, type Observation, type ReplicaStatus } from '../observation.ts';
 import type { Term, TermLsn } from '../term.ts';
 import {
@@ -84,6 +85,20 @@ export interface ReplacedSpan {
 /** Makes a baseline from one log alone, without any earlier knowledge of the timeline. */
 export function baselineFrom(log: Log, readAtMs: number): Baseline {
   return { ...historyOf(log), commitLsn: INVALID_LSN, generation: INVALID_GENERATION, readAtMs };
+}
+
+/**
+ * Forgets what "all members" had committed, if the operator has seen only one or two members, and a further safekeeper turns up. The
+ * operator may have been installed while that safekeeper's pod did not exist. Its replica then merely lags, and has lost nothing.
+ */
+export function withFurtherMembers(
+  baseline: Baseline,
+  seen: readonly SafekeeperId[],
+  now: readonly SafekeeperId[],
+): Baseline {
+  const wereFew = seen.length > 0 && seen.length < USUAL_MEMBER_COUNT && now.some((id) => !seen.includes(id));
+  const isGuessed = baseline.generation === INVALID_GENERATION && baseline.decidedLsn === undefined;
+  return wereFew && isGuessed ? { ...baseline, commitLsn: INVALID_LSN } : baseline;
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   extendByCompute,
   followPageserver,
   withEarlierLoss,
+  withFurtherMembers,
   withoutOldHorizons,
 } from '../history/baseline.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
@@ -84,7 +85,7 @@ export interface Planned {
  */
 export function planRecovery(given: PlanInput): Planned {
   const statuses = answersOf(given.observation).map(({ status }) => status);
-  const input = { ...given, baseline: withForgottenCommits(followNeon(given, statuses), given) };
+  const input = { ...given, baseline: currentBaseline(given, statuses) };
   const resolution = resolveMembers(input.observation, input.sources);
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
     const replicas = judgeAll(input);
@@ -117,6 +118,13 @@ export function planRecovery(given: PlanInput): Planned {
   const missed = dueDelivery(input, members, replicas);
   const owedLsn = findOwedLsn(input, members, replicas);
   return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+}
+
+/** The stored baseline, corrected by what has happened since it was stored. */
+function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): Baseline | undefined {
+  const { lastWhole = [], declared, cluster = [] } = given.sources;
+  const baseline = withForgottenCommits(followNeon(given, statuses), given);
+  return baseline === undefined ? undefined : withFurtherMembers(baseline, lastWhole, declared ?? cluster);
 }
 
 /**

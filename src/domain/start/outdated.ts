@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { answersOf, type Observation } from '../observation.ts';
 import { findContradiction } from '../replicas/by-baseline.ts';
-import type { Baseline } from '../history/baseline.ts';
+import { type Baseline, withFurtherMembers } from '../history/baseline.ts';
 import { hasOverruledCommits } from '../replicas/conflict.ts';
 import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../history/history.ts';
 import { committedOn, type Positions } from '../replicas/timeline-facts.ts';
@@ -13,9 +13,14 @@ import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
 /**
  * Why the replica must not vote, if the baseline shows it to be outdated. Peers are not asked, and cannot overrule the
- * baseline.
+ * baseline. `members` is undefined while the operator does not know them.
  */
-export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {
+export function whyOutdated(
+  own: Log,
+  id: SafekeeperId,
+  { baseline, replicas }: Positions,
+  members: readonly SafekeeperId[] | undefined,
+): string | undefined {
   // Ignore the baseline if the replica's WAL begins later than the baseline. In that case a rescue or a compute has begun the timeline
   // again since the roster was written, and the pageserver follows the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
@@ -34,7 +39,7 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
     own.flushLsn < commitLsn &&
     (own.flushLsn < baseline.endLsn || baseline.conflict !== undefined);
   return (
-    findContradiction(baseline, own) ??
+    findContradiction(withFurtherMembers(baseline, members ?? [...replicas.keys()], [id]), own) ??
     (hasLost
       ? `its WAL ends at ${formatLsn(own.flushLsn)}, though it had committed WAL up to ${formatLsn(commitLsn)}`
       : undefined)

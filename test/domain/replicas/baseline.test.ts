@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { withAllMembers } from '../../../src/domain/replicas/by-baseline.ts';
+import { withFurtherMembers } from '../../../src/domain/history/baseline.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { learnPositions } from '../../../src/domain/replicas/timeline-facts.ts';
@@ -231,4 +232,15 @@ test('nobody waits for a compute to refill a replica that has committed another 
     planRecovery(planInput({ 1: written(endLsn, [3, 1]), 2: kept, 3: kept }, known)).plan;
   expect(planWith(700)).toMatchObject({ remedy: 'ReplaceReplica' });
   expect(planWith(400)).not.toMatchObject({ remedy: 'ReplaceReplica' });
+});
+
+test.each([
+  ['a third safekeeper that turns up', [1, 2], [1, 2, 3], {}, 0n],
+  ['two members that stay alone', [1, 2], [1, 2], {}, 800n],
+  ['a fourth safekeeper', [1, 2, 3], [4], {}, 800n],
+  ['members that were not stored', [], [3], {}, 800n],
+  ['a third member after a rescue', [1, 2], [3], { decidedLsn: 800n }, 800n],
+  ['a third member by a configuration', [1, 2], [3], { generation: 1 }, 800n],
+])('what all members had committed, for %s', (_, seen, now, change, commitLsn) => {
+  expect(withFurtherMembers({ ...baseline, ...change }, seen.map(id), now.map(id))).toMatchObject({ commitLsn });
 });

@@ -20,7 +20,9 @@ test.each([
     [id(1), { commitLsn: 1_000n }],
     [id(2), { commitLsn: 700n }],
   ]);
-  expect(whyOutdated(answer.status, id(member), { baseline, replicas }) !== undefined).toBe(isOutdated);
+  expect(whyOutdated(answer.status, id(member), { baseline, replicas }, [1, 2, 3].map(id)) !== undefined).toBe(
+    isOutdated,
+  );
 });
 
 test.each([
@@ -48,3 +50,12 @@ test.each([
 ])('a sealed replica comes back from quarantine or not: %s', (_name, own, seed, peer, isPutBack) => {
   expect(hasMoreThanIsLeft(own.status, baseline, seed, observe({ 1: peer, 2: LOST }))).toBe(isPutBack);
 });
+
+test.each([[[id(1), id(2)]], [undefined]])(
+  'a third safekeeper that was never seen may lag, but not differ',
+  (members) => {
+    const positions = { baseline, replicas: new Map([1, 2].map((each) => [id(each), { commitLsn: 1_000n }])) };
+    expect(whyOutdated(upTo(550).status, id(3), positions, members)).toBeUndefined();
+    expect(whyOutdated(written(5_000, [3, 100], [4, 500], [5, 900]).status, id(3), positions, members)).toBeDefined();
+  },
+);
