@@ -119,7 +119,7 @@ function soundFingerprint(history: History, log: Log) {
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);
-  const [startLsn = INVALID_LSN, other] = new Set(statuses.map(({ timelineStartLsn }) => timelineStartLsn));
+  const [startLsn = INVALID_LSN, other] = new Set(statuses.map((status) => historyOf(status).startLsn));
   return {
     ...baseline,
     startLsn: other === undefined ? startLsn : INVALID_LSN,
