@@ -132,6 +132,15 @@ test('credentials are optional mounts, and peers behind TLS keep their names', (
   expect(roster?.peers[0]).toMatchObject({ url: 'https://sk-1.sk:7676', ip: '10.0.0.2' });
 });
 
+test('no key of the ledger can stand in for a missing credential', () => {
+  const view = viewOf(threePods(), { auth: { tokenSecretRef: { name: 'jwt' } } });
+  const { created, container } = create(view, pod(1));
+  const [{ path }] = created.spec.volumes.at(-1).projected.sources.at(-1).secret.items;
+  expect(container.args).toContain(`--auth-token-path=/run/safekeeper-operator/${path}`);
+  // A key with the name of a directory would keep the volume from being mounted.
+  expect(path.split('/')[0]).not.toMatch(/^[-.\w]+$/);
+});
+
 test.each([
   [{ runAsUser: 7 }, 7],
   [{ runAsNonRoot: true }, 1000],

@@ -53,7 +53,7 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       `--roster=${MOUNT_PATH}/roster`,
       '--on-partial=wait',
       ...flagsOf(view.spec),
-      ...credentials.map(({ flag }) => `--${flag}=${MOUNT_PATH}/${flag}`),
+      ...credentials.map(({ flag, path }) => `--${flag}=${MOUNT_PATH}/${path}`),
     ],
     env: [
       ...inherited,
@@ -106,7 +106,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
   ] as const;
   return references.flatMap(([flag, kind, from]) => {
     if (from === undefined) return [];
-    return { flag, source: { [kind]: { name: from.name, optional: true, items: [{ key: from.key, path: flag }] } } };
+    // No key of a ConfigMap can contain "+". So a key of the ledger, which is in the same volume, cannot stand in for a missing credential.
+    const path = `credential+${flag}`;
+    return { flag, path, source: { [kind]: { name: from.name, optional: true, items: [{ key: from.key, path }] } } };
   });
 }
 
