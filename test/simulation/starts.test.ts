@@ -201,6 +201,23 @@ test('a restart that cannot help is not repeated, and the status says why restor
   });
 });
 
+test('the object of a sealed timeline that was forgotten is not called mistyped when it is created again', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const { resources, neon } = world;
+    const timeline = neon.timelines[0]!;
+    await recreateInOrder(world, [1, 2, 3]);
+    await world.pass(120);
+    resources.deleteObject(timeline);
+    expect(await world.within(120, () => resources.condition('LeftoverSeals') === 'True')).toBe(true);
+    resources.editObject(timeline, {});
+    await world.pass(60);
+    expect(resources.objectOf(timeline)?.status).toMatchObject({
+      state: 'AllReplicasLost',
+      rescue: { refusal: 'PageserverNotNamed' },
+    });
+  });
+});
+
 test('the seals of a loss that was forgotten are not "Safe", and the advised command lifts them, and nothing else', async () => {
   await scenario(TYPICAL, async (world, _referee, person) => {
     const { resources, neon } = world;
@@ -226,6 +243,7 @@ test('the seals of a loss that was forgotten are not "Safe", and the advised com
     execFileSync('sh', ['-c', `${script} && ${script}`], { cwd });
     expect(readdirSync(cwd, { recursive: true })).toEqual(['t', 't/new', 't/new/safekeeper.control']);
 
+    timeline.isGivenUp = true;
     for (const left of ['pods safekeeper-2 and safekeeper-3.', 'pod safekeeper-3.']) {
       await person.glance();
       await world.pass(35);

@@ -23,7 +23,9 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    const wasListed = isMadeByInventory(object?.metadata.labels);
+    // A pod reports its seals without their tenants. So a seal counts only if no pageserver can say whether the tenant's id is right.
+    const wasListed =
+      isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
@@ -45,13 +47,17 @@ export function outcomeIfAbsent(
  * timeline is deleted and applied again. The pageserver's word alone is not enough, because it also has timelines on which no compute has
  * run yet. So a pod must report a seal, or a person must have agreed to a rescue.
  */
-export function wasForgotten({ cluster, record, timeline, rescue }: ReconcileContext): boolean {
+export function wasForgotten(context: ReconcileContext): boolean {
+  const { cluster, record, timeline, rescue } = context;
   if (record.wasSeen) return false;
-  const isSealed = [...cluster.safekeepers.keys()].some((id) => {
+  return isUnderWay(rescue) || (isSealed(context) && cluster.pageservers?.positions.ingested(timeline) !== undefined);
+}
+
+function isSealed({ cluster, timeline }: ReconcileContext): boolean {
+  return [...cluster.safekeepers.keys()].some((id) => {
     const pod = cluster.podOf(id);
     return pod !== undefined && sealsLeftIn(pod).includes(timeline.timelineId);
   });
-  return isUnderWay(rescue) || (isSealed && cluster.pageservers?.positions.ingested(timeline) !== undefined);
 }
 
 export function isGone(context: ReconcileContext, planned: Planned): boolean {

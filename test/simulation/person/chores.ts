@@ -37,6 +37,13 @@ const lackingReplicas = ({ neon, resources }: World) =>
     (each) => (resources.objectOf(each)?.status?.state ?? 'AllReplicasPresent') !== 'AllReplicasPresent',
   );
 
+/** The timelines in this text that their owner has neither deleted, nor wiped on purpose, nor given up. */
+export function stillNeeded({ neon }: World, text: string): Timeline[] {
+  return neon.liveTimelines.filter(
+    ({ id, isWantedAgain, isGivenUp }) => text.includes(id) && !isWantedAgain && !isGivenUp,
+  );
+}
+
 async function restartAll(world: World): Promise<void> {
   for (const safekeeper of world.inService) {
     world.restart(safekeeper);
@@ -186,6 +193,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /deleted on purpose, delete this object/,
     applies: (_world, { timeline }) => timeline?.isDeleted === true,
     perform: ({ resources }, { timeline }) => resources.deleteObject(timeline!),
+  },
+  'creates the objects of forgotten timelines': {
+    words: /If you still need these timelines, keep the seals/,
+    applies: (world, { lead }) => stillNeeded(world, lead).length > 0,
+    perform: (world, { lead }) => stillNeeded(world, lead).forEach((each) => world.resources.editObject(each, {})),
   },
   'retires the branch': {
     words: /=\w+ keep-branch/,

@@ -2,6 +2,7 @@ import type { AdviceChecks } from '../checks/advice.ts';
 import { isUnderWay, rescueOf } from '../checks/truth.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { World } from '../world.ts';
+import { stillNeeded } from './chores.ts';
 import { flawOf, onlyReads, runCommand } from './commands.ts';
 import { type Piece, piecesIn } from './reading.ts';
 import { type Result, Terminal } from './terminal.ts';
@@ -108,6 +109,7 @@ export class Person {
     if (/safekeepers check|"protection"/.test(name))
       return setup.isProtected && (setup.heedsCheck || !this.world.resources.saysSafe);
     if (name.includes('keep-branch')) return !neon.pageserver!.cannotServe(timeline!);
+    if (lead.includes('no longer wanted, lift the seals')) return stillNeeded(this.world, lead).length === 0;
     if (/delete pv|"pageservers"/.test(name)) return false;
     if (name.startsWith('kubectl safekeepers rescue') && neon.timelines.some((each) => each.isWantedAgain))
       return false;
