@@ -166,6 +166,8 @@ class Game {
     referee.findings.add(await checkAgreement(world, person.terminal));
     const isSafe = await person.attend(() => this.hasFailed);
     if (story.length === toldCount || this.hasFailed) return isSafe;
+    // Damage may come to light only now, and its alarm brings the person back.
+    if (isSafe && (await this.awaitScrub()) && !world.resources.saysSafe) return await this.expectAdviceToHelp();
     if (!hasLastingObstacle(world)) await this.expectHealing();
     referee.findings.add(await checkAgreement(world, person.terminal));
     return isSafe && !this.hasFailed;

@@ -242,7 +242,7 @@ export class RescueChecks {
     // Which of two histories goes on is the person's choice.
     const stored = hasLostCommits ? 0 : storedEnd(this.world, timeline, plan);
     // A compute whose history an earlier rescue has given up must not go on.
-    if (hasLostCommits || !(compute instanceof Postgres) || compute.leader?.isGivenUp || !compute.hasWalFrom(stored))
+    if (hasLostCommits || !(compute instanceof Postgres) || compute.isGivenUp || !compute.hasWalFrom(stored))
       return { left: prefixOf(acknowledged, stored), compute: undefined, isComputeShown: true };
     return { left: acknowledged, compute, isComputeShown: compute.cutOffFrom.length + compute.delayedTo.length === 0 };
   }
@@ -258,7 +258,10 @@ export class RescueChecks {
       ? prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log), ingested))
       : prefixOf(log, Math.floor(parsePosition(lsn)));
     const leader = timeline.compute?.leader;
-    if (leader?.term === Number(foreignTerm) && commonLength(leader.log, kept) < kept.end) leader.isGivenUp = true;
+    // A plan may refuse only a compute that really has another history, even if that history diverges after what is kept.
+    const lacks = (committed: Log) => commonLength(leader!.log, committed) < committed.end;
+    if (leader?.term === Number(foreignTerm) && [kept, ...timeline.replaced].some(lacks))
+      timeline.compute!.isGivenUp = true;
     // Its old acknowledgements would make the very commits count again that were given up.
     const acks = kept.end < timeline.acknowledged.end ? leader?.acks : undefined;
     for (const [id, end] of acks ?? []) acks!.set(id, Math.min(end, kept.end));

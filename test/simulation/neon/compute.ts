@@ -12,8 +12,6 @@ interface Leader {
   horizon: number;
   /** The last position that each member has acknowledged. It goes on counting when that member loses its disk. */
   readonly acks: Map<number, number>;
-  /** A person has agreed to a plan that gives up its commits, so nobody owes its later ones either. */
-  isGivenUp?: boolean;
 }
 
 export interface Connection {
@@ -41,6 +39,8 @@ export class Compute {
   /** Records that Postgres writes ahead of the last commit. A long transaction has many. */
   uncommittedMax = 6;
   leader: Leader | undefined;
+  /** A person has agreed to a plan that gives up its commits, so nobody owes its later ones either, in whatever term. */
+  isGivenUp = false;
   /** Each one after the first is a pause of commits. */
   elections = 0;
   readonly connections = new Map<number, Connection>();
@@ -143,7 +143,7 @@ export class Compute {
 
   private stream(leader: Leader): void {
     const { log, term, acks } = leader;
-    const committed = leader.isGivenUp ? this.timeline.furthestCommit : this.timeline.acknowledged.end;
+    const committed = this.isGivenUp ? this.timeline.furthestCommit : this.timeline.acknowledged.end;
     const limit = Math.max(committed, log.history.at(-1)!.start) + this.uncommittedMax;
     if (log.end < limit) leader.log = prefixOf(log, log.end + 1);
     for (const [id, connection] of this.connections) {
@@ -168,9 +168,9 @@ export class Compute {
     const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
     // As in Raft, a leader commits only by a record of its own.
     if (commit <= log.history.at(-1)!.start) return;
-    if (leader.isGivenUp) timeline.furthestCommit = Math.max(timeline.furthestCommit, commit);
+    if (this.isGivenUp) timeline.furthestCommit = Math.max(timeline.furthestCommit, commit);
     else timeline.acknowledge(prefixOf(log, commit));
-    for (const [id, ack] of leader.isGivenUp ? [] : acks) {
+    for (const [id, ack] of this.isGivenUp ? [] : acks) {
       const promise = timeline.promiseOf(id);
       promise.stored = Math.max(promise.stored, Math.min(ack, commit));
     }
