@@ -151,7 +151,7 @@ export function workFor(cause: HandCause): Advice {
  */
 export function afterComputeList(cause: HandCause | undefined, text: string): string {
   if (cause?.kind !== 'Stuck' || cause.hasCompute) return text;
-  return `Make sure that the compute's neon.safekeepers names safekeeper ${cause.id}. If it already does, ${text.charAt(0).toLowerCase()}${text.slice(1)}`;
+  return `Make sure that the compute's neon.safekeepers names safekeeper ${cause.id}. If the timeline was moved to other safekeepers on purpose, set spec.members to their ids instead. If neon.safekeepers already names safekeeper ${cause.id}, ${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
 
 /** The alternative to the manual work, if the cause has one. An alternative always gives something up. */

@@ -3,13 +3,12 @@ import type { Outage } from '../../api/outages.ts';
 import { mayReboot, REBOOT_MS } from '../../domain/next-steps/outage-steps.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
-import { whyOutOfOrder } from '../disruptions/stranding.ts';
 import { doubtAboutNextPod } from '../disruptions/next-pod-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { entryOf } from '../pods/cluster-view.ts';
+import { entryOf, idOf } from '../pods/cluster-view.ts';
 import { restoreReport, restoreState } from '../pods/layout.ts';
 import { nodeOfVolume } from '../pods/nodes.ts';
-import { isPinned, isReady, readinessChangedAtMs } from '../pods/pod.ts';
+import { isPinned, isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import { awaitedBefore } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
@@ -134,31 +133,18 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const isRejoining = view.pods.some(
     (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
   );
-  const isSealHeld = absent.length > 0 && hasSeals(view);
-  return (
-    (absent.length > 1 || isLost || isSealHeld || isRepairOutOfOrder(view)) && !isRejoining && absent.every(isStuck)
-  );
+  const isRepairHeld = absent.length > 0 && view.pods.some((pod) => awaitsRepair(view, pod));
+  return (absent.length > 1 || isLost || isRepairHeld) && !isRejoining && absent.every(isStuck);
 }
 
 /**
- * Whether a repair is deadlocked by the order of an `OrderedReady` StatefulSet. For example, sk-1 needs a repair while sk-0 is down. sk-1
- * cannot be restarted, because the StatefulSet would create it again only when sk-0 is ready. But sk-0 gets a new volume only after all
- * other safekeepers are repaired.
- */
-function isRepairOutOfOrder(view: Evidence): boolean {
-  return view.identities
-    .flatMap(({ id, badReplicas }) => (badReplicas === undefined ? [] : podsOf(view, id)))
-    .some((pod) => isReady(pod) && whyOutOfOrder(view, pod) !== undefined);
-}
-
-/**
- * Whether a running safekeeper has sealed replicas. If another safekeeper is down at the same time, the two wait for each other. The sealed
+ * Whether a running safekeeper has sealed or bad replicas. If another safekeeper is down at the same time, the two wait for each other. The
  * replicas are repaired only when all other safekeepers are up. But the safekeeper that is down gets a new volume only after that repair.
  */
-function hasSeals(view: Evidence): boolean {
-  return view.pods.some(
-    (pod) => isReady(pod) && restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0,
-  );
+function awaitsRepair(view: Evidence, pod: Pod): boolean {
+  const hasSeals = restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0;
+  const own = view.identities.find(({ id }) => id === idOf(view, pod));
+  return isReady(pod) && (hasSeals || own?.badReplicas !== undefined);
 }
 
 /** Whether the safekeeper shows no sign of life, and is not about to start. */
