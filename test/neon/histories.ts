@@ -125,6 +125,33 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     },
   },
 
+  'a replica loses an old WAL file while the compute does not reach another member': {
+    needsOperator: true,
+    hasRemoteStorage: false,
+    async play(site) {
+      const { main, neon } = site;
+      const kubernetes = site.kubernetes!;
+      const { disk, starts } = site.safekeeper(1);
+      await kubernetes.editCluster({ inventory: { verifyInterval: '10s' } });
+      await main.sql(
+        "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 256)",
+      );
+      await main.commits();
+      site.safekeeper(3).cutFromComputes();
+      const file = join(disk, neon.tenant, main.timeline, '000000010000000000000001');
+      await until('a full segment', () => existsSync(file));
+      rmSync(file);
+      const readMessage = async () => (await kubernetes.timelineObject(main.timeline)).status.message;
+      const isTold = await within(300, async () =>
+        /safekeeper 3 gets no WAL.*neon.safekeepers names safekeeper 3/.test(await readMessage()),
+      );
+      site.check(isTold, `the status says ${await readMessage()}`);
+      site.check(site.safekeeper(1).starts === starts && (await main.commits()), 'the repair has stopped commits');
+      site.safekeeper(3).cutFromComputes(false);
+      await site.untilWhole();
+    },
+  },
+
   // The reason for the fence. Without the operator a person sends a bare pull_timeline.
   'the compute still counts what a lost disk has acknowledged': {
     isQuick: true,

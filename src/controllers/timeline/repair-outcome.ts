@@ -4,11 +4,13 @@ import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { RepairCause } from '../../domain/next-steps/timeline-steps.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
+import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
+import { findLongDetached } from '../../domain/replicas/stuck-replica.ts';
 import { covers, wouldFailAgain, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
-import { brakeOf, type ReconcileContext } from './steps.ts';
+import { brakeOf, type Observed, type ReconcileContext } from './steps.ts';
 
 /** After this many failed restarts in a row, waiting is unlikely to help. */
 const FAILURES_MAX = 3;
@@ -46,12 +48,7 @@ export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): bo
  * returned outcome says whether and when the operator will restart the pod, and how the last restart ended. Advice for a person is added
  * later.
  */
-export function judgeRepair(
-  context: ReconcileContext,
-  planned: Planned,
-  outcome: Outcome,
-  mayRestart: boolean,
-): Outcome {
+export function judgeRepair(context: Observed, planned: Planned, outcome: Outcome, mayRestart: boolean): Outcome {
   if (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait') return outcome;
   if (outcome.kind !== planned.plan.kind || outcome.reason === 'Rescuing') return outcome;
   const target = repairTarget(planned);
@@ -65,7 +62,8 @@ export function judgeRepair(
       kind: 'FenceForbidden',
       id,
     });
-  if (target !== undefined && mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
+  if (target !== undefined && mayRestart && isAutomatic(context, outcome))
+    return heldByMember(context, planned, id, outcome) ?? byOperator(context, id, outcome);
   const isDue = outcome.kind === 'Blocked' || outcome.stalled !== undefined;
   return isDue ? { ...outcome, repairCause: { kind: 'LeftToPerson', id } } : outcome;
 }
@@ -87,6 +85,32 @@ function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): bool
   const { protection, recovery } = context.cluster.spec;
   if (protection?.injectRestore !== true || recovery.mode !== 'Automatic') return false;
   return reason === 'ReplicaSealed' ? kind === 'Wait' : brakeOf(context) === undefined;
+}
+
+/** The outcome if commits need the bad replica, because another member gets no WAL. */
+function heldByMember(
+  context: Observed,
+  { members, replicas }: Planned,
+  id: SafekeeperId,
+  outcome: Trouble,
+): Outcome | undefined {
+  const { observation, tracking, settings, clock } = context;
+  if (members === undefined || replicas.find((each) => each.id === id)?.status?.compute !== 'Streaming')
+    return undefined;
+  const input = { observation, memory: tracking.memory, policy: settings, nowMs: clock.monotonicMs() };
+  const member = findLongDetached(
+    input,
+    witnessesOf(replicas).filter((each) => each.id !== id),
+    members,
+  );
+  if (member === undefined) return undefined;
+  const why = `The operator does not restart the safekeeper's pod, because commits would stop: safekeeper ${member.id} gets no WAL from the compute.`;
+  return needsPerson(outcome, why, {
+    kind: 'MemberGetsNoWal',
+    id,
+    member: member.id,
+    hasCompute: member.status.compute !== 'None',
+  });
 }
 
 function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Trouble): Outcome {

@@ -28,6 +28,8 @@ export type RepairCause = { readonly id: SafekeeperId } & (
         | 'RestartPaused'
         | 'RestartDue';
     }
+  /** Commits would stop during the restart, because `member` gets no WAL. `hasCompute`: a compute is connected to that member. */
+  | { readonly kind: 'MemberGetsNoWal'; readonly member: SafekeeperId; readonly hasCompute: boolean }
   /** The operator may not restart the pod. */
   | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }
 );
@@ -101,6 +103,13 @@ const ROWS = {
   // advise a repair or a rescue.
   UndoReplacements: (trouble) =>
     trouble.replacedMajority !== undefined && waitsForReplaced(trouble) && undoReplacements(trouble.replacedMajority),
+  ConnectMember: ({ repair }) =>
+    repair?.kind === 'MemberGetsNoWal' && {
+      text: afterComputeList(
+        { kind: 'Stuck', id: repair.member, hasCompute: repair.hasCompute },
+        `Check the log, the disk and the network of safekeeper ${repair.member}`,
+      ),
+    },
   LiftSealInPlace: ({ reason, restart }) =>
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),

@@ -1,9 +1,10 @@
 import type { SafekeeperId } from '../ids.ts';
 import { type Lsn, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
+import { areMajority } from '../membership.ts';
 import type { Observation } from '../observation.ts';
 import type { Plan, PlanInput } from '../recovery/plan.ts';
-import type { RecoveryMemory } from '../recovery/recovery-memory.ts';
+import { type RecoveryMemory, unmovedForMs } from '../recovery/recovery-memory.ts';
 import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
@@ -21,6 +22,22 @@ export function findDetached(
     .reduce(maxLsn);
   const isBehind = (end: Lsn) => (committedBefore > 0n ? end < committedBefore : end + READ_SKEW_BYTES < committed);
   return witnesses.flatMap(({ id, status }) => (status.compute !== 'Streaming' || isBehind(status.flushLsn) ? id : []));
+}
+
+/**
+ * A witness that has got no WAL from the running compute for a long time, and without which commits would stop while another member
+ * restarts. `others` are the witnesses beside that member. Waiting does not end this, because the compute may not even know the witness.
+ */
+export function findLongDetached(
+  { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,
+  others: readonly Witness[],
+  { sets }: Pick<Members, 'sets'>,
+): Witness | undefined {
+  const detached = findDetached(others, observation, memory).filter(
+    (id) => unmovedForMs(memory, id, nowMs) >= policy.unknownTimeoutMs,
+  );
+  const rest = others.flatMap(({ id }) => (detached.includes(id) ? [] : id));
+  return areMajority(rest, sets) ? undefined : others.find(({ id }) => detached.includes(id));
 }
 
 /**

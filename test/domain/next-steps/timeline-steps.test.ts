@@ -24,6 +24,7 @@ const REPAIRS = {
   RestartsKeepFailing: {},
   RestartPaused: {},
   RestartDue: {},
+  MemberGetsNoWal: { member: 2n, hasCompute: false },
   RestartBlocked: { obstacle: NO_RESTORE },
 } satisfies Record<RepairCause['kind'], object>;
 const RESTARTS: PodRestart[] = [[], [NEEDED], [NO_RESTORE], [NO_RESTORE, NEEDED]].flatMap((refusals) =>
