@@ -23,7 +23,7 @@ import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
   /**
-   * The LSN that every member knew to be committed, as of the last time that all members had the timeline. 0 until the operator has seen
+   * The LSN that every member knew to be committed, even if a member has forgotten that in a restart since. 0 until the operator has seen
    * the timeline on all members.
    */
   readonly commitLsn: Lsn;

@@ -120,10 +120,12 @@ function soundFingerprint(history: History, log: Log) {
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);
   const [startLsn = INVALID_LSN, other] = new Set(statuses.map((status) => historyOf(status).startLsn));
+  // A safekeeper that restarts forgets its latest commit position, but keeps the WAL. That must not take the baseline back.
+  const committedBy = ({ commitLsn, flushLsn }: Log) => maxLsn(commitLsn, minLsn(baseline.commitLsn, flushLsn));
   return {
     ...baseline,
     startLsn: other === undefined ? startLsn : INVALID_LSN,
-    commitLsn: statuses.reduce((least, { commitLsn }) => minLsn(least, commitLsn), baseline.endLsn),
+    commitLsn: statuses.map(committedBy).reduce(minLsn, baseline.endLsn),
     generation: generation(Math.min(...statuses.map(({ membership }) => membership.generation))),
   };
 }
