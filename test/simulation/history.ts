@@ -4,7 +4,7 @@ import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
 import { LASTING_ACTIONS } from './steps/lasting.ts';
 import { LOST_QUORUM_ACTIONS } from './steps/lost-quorums.ts';
-import { MACHINE_ACTIONS } from './steps/machines.ts';
+import { BULK_LOAD_ACTIONS, MACHINE_ACTIONS } from './steps/machines.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
 import { NODE_ACTIONS } from './steps/nodes.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
@@ -35,6 +35,7 @@ export const ACTIONS = {
   ...LOST_QUORUM_ACTIONS,
   ...SEVERAL_DISK_ACTIONS,
   ...REMOVAL_ACTIONS,
+  ...BULK_LOAD_ACTIONS,
 };
 
 /** `advice`: the person follows one piece of it, while the outages last. */
@@ -196,6 +197,12 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
   slowDigests: { chance: 0.25, setup: () => ({ slowDigests: true }) },
   appliedAgain: { chance: 0.03, suits: hasPageserver, steps: () => ['loseQuorum', 'deleteLostObject', 'applyAgain'] },
   starved: { chance: 0.8, suits: hasPageserver, setup: () => ({ hidesStarved: true }) },
+  bulkLoad: {
+    chance: 0.08,
+    suits: hasPageserver,
+    setup: () => ({ remoteWal: true }),
+    steps: () => ['machineFailsInBulkLoad'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

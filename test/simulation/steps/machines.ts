@@ -77,6 +77,12 @@ export const MACHINE_ACTIONS = {
   },
 } satisfies Actions;
 
+export const BULK_LOAD_ACTIONS = {
+  /** The safekeepers that are spared may lag by segments, which only remote storage and the computes have besides. */
+  machineFailsInBulkLoad: (world, { pick }) =>
+    failAtOnce(world, pick, pick(['empty', 'empty', 'empty', 'old', 'mixed']), pick([true, false]), pick([300, 700])),
+} satisfies Actions;
+
 /** The compute writes to this safekeeper alone, and then their machine dies. */
 export async function leaveTail(world: World, timeline: Timeline, safekeeper: Safekeeper): Promise<void> {
   const cutOffFrom = timeline.computeList.filter((id) => id !== safekeeper.id);
@@ -88,7 +94,13 @@ export async function leaveTail(world: World, timeline: Timeline, safekeeper: Sa
 }
 
 /** Any parts die at once. Some safekeepers return on other disks, and all parts in any order. */
-async function failAtOnce(world: World, pick: Target['pick'], fate: Fate, takesAll: boolean): Promise<string> {
+async function failAtOnce(
+  world: World,
+  pick: Target['pick'],
+  fate: Fate,
+  takesAll: boolean,
+  bulkRecords = 0,
+): Promise<string> {
   const all = shuffle(world.inService, pick);
   const majority = (all.length >> 1) + 1;
   const struck = all.slice(0, pick([1, majority, majority, majority, all.length, all.length]));
@@ -98,6 +110,7 @@ async function failAtOnce(world: World, pick: Target['pick'], fate: Fate, takesA
   const computes = world.neon.liveTimelines.flatMap(({ compute }) => compute ?? []);
   if (fate === 'recent') await world.pass(pick([3, 10]));
   for (const compute of computes) compute.delayedTo = lagging;
+  for (let count = 0; count < bulkRecords; count++) world.neon.advance();
   await world.pass(pick([2, 5]));
   const victims = killNeighbours(world, pick, takesAll);
   for (const compute of computes) compute.delayedTo = [];
