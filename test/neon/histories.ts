@@ -132,7 +132,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       const { main, neon } = site;
       const kubernetes = site.kubernetes!;
       const { disk, starts } = site.safekeeper(1);
-      await kubernetes.editCluster({ inventory: { verifyInterval: '10s' } });
+      await kubernetes.editCluster({ inventory: { verifyInterval: '10s' }, recovery: { unknownTimeout: '30s' } });
       await main.sql(
         "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 256)",
       );

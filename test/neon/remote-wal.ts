@@ -5,7 +5,7 @@ import { findLastCommit } from '../../src/safekeeper/wal/last-commit.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../../src/safekeeper/wal/wal-segment.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
-import { sleep, until } from './machine.ts';
+import { say, sleep, until } from './machine.ts';
 import { IDS } from './neon.ts';
 import { reboot, untilPlanned, upload } from './one-node.ts';
 import { REMOTE } from './safekeeper.ts';
@@ -114,6 +114,30 @@ async function leaveForeignSegment(site: Site): Promise<void> {
   site.check(isLeftAlone, `the result is ${JSON.stringify(rescue)}`);
 }
 
+/** The survivor has forgotten its last commit position, so the pageserver cannot read the end of its WAL without the rescue. */
+async function leaveLaggingSurvivor(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  await kubernetes.killOperator();
+  await main.commits(20);
+  await site.safekeeper(3).stop();
+  await main.commits(20);
+  main.isWriting = false;
+  await sleep(1);
+  for (const _ of [1, 2]) await main.sql(A_SEGMENT_OF_WAL);
+  const end = parseLsn(await main.sql('select pg_current_wal_flush_lsn()'))!;
+  await until('the uploads', async () => end - parseLsn((await main.replica(1)).backup_lsn)! < SEGMENT_BYTES);
+  await Promise.all([main.kill(), neon.killPageserver()]);
+  await Promise.all([1, 2].map((id) => site.safekeeper(id).replaceDisk()));
+  await Promise.all([neon.startPageserver(), kubernetes.restartOperator()]);
+  await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  const plan = await untilPlanned(site, main);
+  say(JSON.stringify(plan));
+  site.check(parseLsn(plan.pageserverLsn)! < parseLsn((await main.replica(3)).flush_lsn)!, 'the survivor is not ahead');
+  await kubernetes.command('rescue', '--yes', '--timeout=5m');
+}
+
 const FOREIGN_SEGMENT = { isRescue: true, needsOperator: true, play: leaveForeignSegment };
 
 export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
@@ -121,6 +145,12 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
   'rescue: remote storage has a segment of a history that no operator has seen, without restore containers': {
     ...FOREIGN_SEGMENT,
     mode: 'Operator',
+  },
+
+  'rescue: the survivor is ahead of the pageserver, and remote storage is ahead of both': {
+    isRescue: true,
+    needsOperator: true,
+    play: leaveLaggingSurvivor,
   },
 
   'rescue: remote WAL ends within a long record, whose segments then lie beside a newer partial one': {

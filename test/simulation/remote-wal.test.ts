@@ -74,3 +74,29 @@ test('segments that one rescue has given up do not take the place of later commi
     expect(pageserver.of(timeline!).memory).toBeLessThan(remoteEnd);
     expect(it.entryOf(timeline!)!.walLostBytes).toBeGreaterThan(0);
   }));
+
+test.each(['intact', 'damaged'])('remote WAL is kept if the last replica is ahead of the pageserver, and %s', (state) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const [timeline] = it.timelines;
+    world.operator.kill();
+    await world.pass(3);
+    // It forgets its commit position, so the pageserver cannot read the end of its WAL.
+    world.deletePod(world.neon.safekeeper(3));
+    const replica = world.neon.safekeeper(3).replica(timeline!)!;
+    const { end } = replica.log;
+    if (state === 'damaged') replica.damage = { atMs: world.time.nowMs, position: 2 };
+    expect(await world.within(900, () => timeline!.remoteEnd! > end + 300)).toBe(true);
+    await it.stopComputes();
+    for (const each of world.inService) world.deletePod(each);
+    pageserver.crash();
+    world.operator.start();
+    await world.pass(10);
+    it.strike([1, 2]);
+    await it.untilPlanned();
+    expect(pageserver.of(timeline!).memory).toBeLessThan(end);
+    // Damage shows only when the replica is to be copied, and then takes a second decision.
+    await it.decideUntilSafe();
+    expect(pageserver.of(timeline!).memory).toBe(Math.floor(timeline!.remoteEnd!));
+  }),
+);

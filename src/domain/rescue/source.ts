@@ -2,7 +2,7 @@ import { relate, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
@@ -13,7 +13,7 @@ import { branchesBeyond } from './branches.ts';
 import type { Evidence } from './foreign-compute.ts';
 import type { LastCommit } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
-import { hasGoneOn, isBeyond, isRelay, isSeed } from './seed.ts';
+import { hasGoneOn, isBeyond, isRelay, isSeed, type Seed } from './seed.ts';
 
 // Chooses the replica whose WAL a rescue keeps, and whether it is copied (the survivor) or only read by the pageserver
 // (the source).
@@ -62,10 +62,9 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
-  // term has replaced. There is one exception. If every member is ahead of the pageserver, the pageserver reads the replica first. Reading
-  // remote storage needs a seed on one member, and the seed would cut off that member's unread WAL.
+  // term has replaced. But the replica's own WAL may be in the way of that.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
-    return areAllAhead(input, foreignTerm, lowestLsn) ? fed : none;
+    return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
   // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
   // only a rescue with seeds can tell that compute from a new one. This does not apply once another compute has replaced known WAL.
@@ -123,7 +122,8 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
   if (best === undefined || best.compute === 'Streaming') return undefined;
   if (pageserver.lowestLsn < best.commitLsn) return undefined;
   const lsn = soundEnd(baseline, best);
-  return lsn > maxLsn(pageserver.highestLsn, remoteLsn) ? { source: best.id, lsn } : undefined;
+  const isNeeded = lsn > remoteLsn || hasToBeReadFirst(input, best, { lsn: pageserver.lowestLsn, foreignTerm });
+  return lsn > pageserver.highestLsn && isNeeded ? { source: best.id, lsn } : undefined;
 }
 
 /**
@@ -147,10 +147,17 @@ function isDamaged({ state }: Replica): boolean {
   return state === 'Damaged';
 }
 
-function areAllAhead({ replicas, baseline }: SourceInput, foreignTerm: Term | undefined, lsn: Lsn): boolean {
-  return replicas.every(
-    (each) => isAbsent(each) || (each.status !== undefined && isBeyond(each.status, { lsn, foreignTerm }, baseline)),
-  );
+/**
+ * Whether the pageserver has to read the replica before it can read remote storage, which takes a seed on one member. A seed may not cut
+ * off the unread WAL of its own member. And `restore` creates no seed while any peer has such WAL (`objectionToSeed`).
+ */
+function hasToBeReadFirst(
+  { replicas, baseline, managed }: SourceInput,
+  best: ReplicaStatus,
+  seed: Pick<Seed, 'lsn' | 'foreignTerm'>,
+): boolean {
+  const isAhead = (status: ReplicaStatus | undefined) => status !== undefined && isBeyond(status, seed, baseline);
+  return (managed.length > 0 && isAhead(best)) || replicas.every((each) => isAbsent(each) || isAhead(each.status));
 }
 
 /**

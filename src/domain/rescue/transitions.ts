@@ -56,6 +56,8 @@ export function beginRescue({ wallTimeMs, baseline }: Clock & Pick<RescueInput, 
     ...common,
     way: 'Pageserver',
     phase: 'Uploading',
+    // A plan keeps its id and `keepLsn` when it gains a source. The pageserver has to read all of that source all the same.
+    keepLsn: source === undefined ? plan.keepLsn : plan.lsn,
     source,
     deletes,
     readsPartialSegments,

@@ -148,6 +148,13 @@ function endOfRemoteCommits({ phase, lsn, committedLsn, remoteLsn = '0/0' }: Res
   return phase === 'Planned' && endLsn > (parseLsn(lsn) ?? INVALID_LSN) ? endLsn : undefined;
 }
 
+/** The pageserver reads the replica first, which may end in WAL that a later compute has replaced. */
+function hasRemoteWalAfterSource(entry: RescueEntry): boolean {
+  const { phase, source, lsn, remoteLsn = '0/0' } = entry;
+  const isAhead = (parseLsn(remoteLsn) ?? INVALID_LSN) > (parseLsn(lsn) ?? INVALID_LSN);
+  return phase === 'Planned' && source !== undefined && isAhead && readsRemoteWal(entry);
+}
+
 function whatIsUnknown(entry: RescueEntry) {
   const { survivor, pageserverLsn, remoteLsn, absent, wasAtRest, walLostBytes, readsPartialSegments } = entry;
   const mayLack = wasAtRest !== true || walLostBytes > 0;
@@ -166,6 +173,8 @@ function whatIsUnknown(entry: RescueEntry) {
     mayLack &&
       entry.skipsRemoteWal === true &&
       'whether remote storage has later commits: the rescue does not read it, because WAL of another history may be there; to keep those files, copy them before new WAL overwrites them',
+    hasRemoteWalAfterSource(entry) &&
+      'whether the WAL in remote storage continues that of the remaining replica: if not, the commits that only remote storage has are lost',
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",

@@ -46,8 +46,14 @@ test.each<[string, Answers, object, object]>([
   [
     'remote WAL after a survivor',
     { 1: LOST, 2: at(1_200), 3: LOST },
-    { remoteLsn: 5_000n },
+    { remoteLsn: 5_000n, managed: [] },
     { survivor: undefined, source: undefined },
+  ],
+  [
+    'remote WAL after a survivor, beside which restore would create no seed',
+    { 1: LOST, 2: at(1_200), 3: LOST },
+    { remoteLsn: 5_000n },
+    { survivor: undefined, source: 2n },
   ],
   [
     'remote WAL after all replicas',
@@ -413,6 +419,12 @@ describe('a damaged replica with more WAL than the pageserver', () => {
     const plan = planOf({ 1: LOST, 2: LOST, 3: tail() }, { committedLsn });
     expect(plan).toMatchObject({ source: 3n, keepLsn: 1_200n, refusal: undefined });
     expect(lostBytesOf(plan)).toBe(lostBytes);
+  });
+
+  test('is read before longer WAL in remote storage, because restore creates no seed beside it', () => {
+    const answers = { 1: LOST, 2: LOST, 3: tail() };
+    expect(planOf(answers, { remoteLsn: 5_000n })).toMatchObject({ source: 3n, refusal: undefined });
+    expect(planOf(answers, { remoteLsn: 5_000n, managed: [] })).toMatchObject({ source: undefined });
   });
 
   test('is not preferred to an intact survivor', () => {

@@ -17,6 +17,7 @@ import {
   baselineOf,
   situation,
   written,
+  at,
 } from '../../support/domain/rescues.ts';
 import { objectionToSeed } from '../../../src/domain/rescue/seed.ts';
 
@@ -397,4 +398,9 @@ test('disks that return intact end a rescue only if they have all WAL that it wo
   expect(step({ phase: 'Probing', term: 2n, remoteLsn: BigInt(SEGMENT) })).toEqual({ kind: 'MoveAway', id: 1n });
   expect(step({ ...REPLAYING, term: 2n })).toEqual({ kind: 'MoveAway', id: 1n });
   expect(step({ phase: 'Probing', term: 2n }, [1n, 2n, 3n])).toMatchObject({ kind: 'Restart' });
+});
+
+test('a source is read even if the plan has kept the keepLsn of an earlier plan without it', () => {
+  const { input, plan } = situation({ 1: LOST, 2: at(1_200), 3: LOST }, { remoteLsn: 5_000n });
+  expect(beginRescue(input, { ...plan, keepLsn: 1_000n })).toMatchObject({ source: 2n, keepLsn: 1_200n });
 });

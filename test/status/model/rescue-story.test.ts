@@ -89,3 +89,9 @@ test('a plan warns that its restarts pause other timelines while a safekeeper is
   expect(told({ restarts: [2] })['Changes']).not.toContain('pause');
   expect(told({ absent: [1] })['Changes']).not.toContain('pause');
 });
+
+test('a plan warns that remote WAL may not continue the replica which is read first', () => {
+  expect(told({ source: 1, remoteLsn: '0/200' })['Unknown']).toContain('continues that of the remaining replica');
+  for (const other of [{ source: 1 }, { remoteLsn: '0/200' }])
+    expect(told(other)['Unknown']).not.toContain('continues');
+});
