@@ -190,6 +190,11 @@ export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: Log): boolea
   return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
 }
 
+/** Whether this is a rescue's relay. It claims to have committed all WAL in remote storage, which may end within a record. */
+export function isRelay(log: Log): boolean {
+  return log.flushLsn > log.timelineStartLsn && !hasWal(log);
+}
+
 /**
  * The LSN at which the log's first term begins. `timelineStartLsn` cannot be used for this: a replica that a compute has created again
  * may report a later start than its peers.

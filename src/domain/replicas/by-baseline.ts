@@ -4,6 +4,7 @@ import {
   hasWal,
   type History,
   historyOf,
+  isRelay,
   latestOf,
   type Log,
   relate,
@@ -79,7 +80,7 @@ export function extendBaseline(
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>
-    status !== undefined && (state === 'Present' || isFollowed(status)) ? status : [],
+    status !== undefined && !isRelay(status) && (state === 'Present' || isFollowed(status)) ? status : [],
   );
   const latest = latestOf(logs);
   if (latest === undefined) return { baseline: known, replicas };

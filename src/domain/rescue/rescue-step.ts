@@ -7,7 +7,7 @@ import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
 import { presentOf } from './present.ts';
 import { awaitsCompute, isOverlong, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
 import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
-import { isRelay } from './seed.ts';
+import { isRelay } from '../history/history.ts';
 import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
 import { abandon, enter, retire } from './transitions.ts';

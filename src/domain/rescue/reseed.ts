@@ -1,13 +1,13 @@
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
-import { soundEnd } from '../history/history.ts';
+import { isRelay, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
 import { isRemoteWalForeign } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
 import { hasReplayed, msInPhase, type PageserverRescueIn } from './rescue.ts';
-import { isBeyond, isRelay, isRelayFrom, isSeed, NO_COMMIT } from './seed.ts';
+import { isBeyond, isRelayFrom, isSeed, NO_COMMIT } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';

@@ -2,7 +2,7 @@ import { formatLsn, type Lsn, lsn as toLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { generation, type Membership, NO_MEMBERSHIP } from '../membership.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
-import { hasWal, type History, relate, soundEnd } from '../history/history.ts';
+import { hasWal, type History, isRelay, relate, soundEnd } from '../history/history.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 
 // Seeds and relays ("A rescue" in docs/internals/rescue.md). A seed is a replica without WAL that begins at the
@@ -49,10 +49,6 @@ export function seedSettings({ lsn, relayUntilLsn, membership, pgVersion }: Seed
 /** The term to enter in the seed's term history. A relay gets term 0, so that nobody mistakes it for a replica with WAL of its own. */
 export function writerOf({ relayUntilLsn, term }: Seed): Term {
   return relayUntilLsn === undefined ? term : INITIAL_TERM;
-}
-
-export function isRelay(status: ReplicaStatus): boolean {
-  return status.flushLsn > status.timelineStartLsn && !hasWal(status);
 }
 
 /** Whether the replica is this seed, and no compute was elected on it. */

@@ -1,4 +1,4 @@
-import { relate, soundEnd } from '../history/history.ts';
+import { isRelay, relate, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
@@ -13,7 +13,7 @@ import { branchesBeyond } from './branches.ts';
 import type { Evidence } from './foreign-compute.ts';
 import type { LastCommit } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
-import { hasGoneOn, isBeyond, isRelay, isSeed, type Seed } from './seed.ts';
+import { hasGoneOn, isBeyond, isSeed, type Seed } from './seed.ts';
 
 // Chooses the replica whose WAL a rescue keeps, and whether it is copied (the survivor) or only read by the pageserver
 // (the source).

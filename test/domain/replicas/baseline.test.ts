@@ -244,3 +244,14 @@ test.each([
 ])('what all members had committed, for %s', (_, seen, now, change, commitLsn) => {
   expect(withFurtherMembers({ ...baseline, ...change }, seen.map(id), now.map(id))).toMatchObject({ commitLsn });
 });
+
+test.each([
+  ['no baseline', undefined],
+  [
+    'a baseline from before the first election',
+    { ...baseline, startLsn: 0n, commitLsn: 0n, endLsn: 0n, term: 0n, terms: [] },
+  ],
+])('the WAL that a relay claims is no known commit, even with %s', (_, known) => {
+  const relay = changed(written(5_000, [0, 1_000]), { timelineStartLsn: 1_000n });
+  expect(planRecovery({ ...planInput({ 1: relay, 2: LOST, 3: LOST }), baseline: known }).baseline).toEqual(known);
+});
