@@ -130,14 +130,20 @@ function lastOf(
 
 /**
  * Leaves out uploads from before the timeline was lost and created again. Nobody deletes them, and their terms say
- * nothing about the new log.
+ * nothing about the new log. `beginnings` has, for an upload, the later uploads that are proven to be only a beginning of its log.
  */
-export function withoutStale(partials: readonly PartialUpload[]): PartialUpload[] {
-  const current = partials.filter((partial) => !partials.some((other) => supersedes(other, partial)));
+export function withoutStale(
+  partials: readonly PartialUpload[],
+  beginnings?: ReadonlyMap<PartialUpload, readonly PartialUpload[]>,
+): PartialUpload[] {
+  const isStale = (partial: PartialUpload) =>
+    partials.some((other) => supersedes(other, partial) && beginnings?.get(partial)?.includes(other) !== true);
+  const current = partials.filter((partial) => !isStale(partial));
   return current.length > 0 ? current : [...partials];
 }
 
-function supersedes(one: PartialUpload, other: PartialUpload): boolean {
+/** Whether the names and times suggest that `one` belongs to a newer log than `other`. */
+export function supersedes(one: PartialUpload, other: PartialUpload): boolean {
   const laterByMs = one.modifiedMs === undefined ? 0 : one.modifiedMs - (other.modifiedMs ?? one.modifiedMs);
   if (Math.abs(laterByMs) <= SAME_TIME_MS) return contradicts(other, one);
   return (

@@ -12,6 +12,7 @@ import { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 import type { SegmentFile } from '../transfer/timelines/create-timeline.ts';
 import { hasPageserverCommit } from './remote-commit.ts';
 import { findReplacedLsn } from './replaced-segment.ts';
+import { findBeginnings } from './rolled-back-uploads.ts';
 
 /** The WAL in remote storage that continues a seed without a gap. */
 export interface RemoteTail {
@@ -50,7 +51,8 @@ export async function findRemoteTail(
     return verifyWal(objects, stretch, buffers, { breakCountMax: 1, oddityCountMax: 0 }, signal);
   };
   const fromLsn = startOf(seed.lsn);
-  const logs = withoutStale(partials.filter((partial) => mayContinue(partial, seed, baseline)));
+  const fitting = partials.filter((partial) => mayContinue(partial, seed, baseline));
+  const logs = withoutStale(fitting, await findBeginnings(storage, id, { ranges, partials: fitting }, signal));
   const replacesWhole = async (partial: PartialUpload, segmentLsn: Lsn) => {
     const replacedLsn = await findReplacedLsn(storage, id, partial, seed.lsn, signal);
     const wal = { fromLsn, toLsn: segmentLsn, walSegmentSize: SEGMENT_BYTES, partial };

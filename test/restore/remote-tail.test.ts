@@ -160,6 +160,22 @@ test('a whole segment does not give way to a partial one that is damaged, or old
   expect(await taken()).toBeUndefined();
 });
 
+test.each([
+  ['the same segment', 30, undefined, 30],
+  ['an earlier segment', 50, undefined, 50],
+  ['the same segment, with other bytes', 30, 2, 15],
+  ['an earlier segment, with other bytes', 50, 2, 32],
+])(
+  "a safekeeper's later, shorter upload of %s hides its first only if they differ",
+  async (_, first, differing, last) => {
+    if (first > 32) uploadWhole();
+    upload(1, 5, first);
+    for (const name of readdirSync(objects())) utimesSync(join(objects(), name), 1_000, 1_000);
+    upload(1, 5, 15, 15, differing);
+    expect(await taken()).toBe(last);
+  },
+);
+
 test('of an earlier term only what it had committed is taken', async () => {
   upload(1, 3, 30, 8);
   expect(await taken()).toBe(8);
