@@ -356,9 +356,11 @@ function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn
   return typeof last === 'object' && last.lowestLsn === lowestLsn && last.highestLsn === highestLsn ? last : undefined;
 }
 
-function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): Known['fit'] {
+function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known['fit'] {
   if (typeof last !== 'object' || last.fit === 'Outdated') return undefined;
-  if (lowestLsn > last.lowestLsn) return 'Advanced';
+  // The lowest position also rises when one shard overtakes another that is stuck.
+  const mayBeOvertaken = lowestLsn <= last.highestLsn && lowestLsn < highestLsn;
+  if (lowestLsn > last.lowestLsn && !mayBeOvertaken) return 'Advanced';
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
 }
 
