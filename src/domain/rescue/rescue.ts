@@ -216,7 +216,7 @@ export function acceptanceOf(rescue: Rescue): string {
  * commits, so replacing a replica then needs a new decision.
  */
 export function replacesReplicas({ phase }: Rescue): boolean {
-  return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);
+  return ['Copying', 'Probing', 'Replaying', 'Finalizing', 'Seeding'].includes(phase);
 }
 
 /**
