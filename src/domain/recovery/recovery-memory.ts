@@ -19,6 +19,8 @@ interface Position extends LogPosition {
    * When the replica first reported `hasMetCompute` (a compute has connected) in its current term. Undefined while it does not report that.
    */
   readonly metSinceMs: number | undefined;
+  /** When a pageserver was first seen to read from the replica, since its WAL has ended at `flushLsn`. */
+  readonly readSinceMs: number | undefined;
   /**
    * Since when the operator has been waiting for proof that the compute is alive (see horizon-probe.ts); undefined if no test is running.
    */
@@ -103,7 +105,14 @@ function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehi
   const probedSinceMs = isProbed(status) ? (earlier?.probedSinceMs ?? nowMs) : undefined;
   const failedProbes = earlier?.failedProbes ?? 0;
   const heard = earlier?.commitLsn === commitLsn && earlier.term === term ? earlier.heard : undefined;
-  const times = { unmovedSinceMs, stuckSinceMs, probedSinceMs, metSinceMs: metSince(status, earlier, nowMs) };
+  const readSinceMs = unmoved?.readSinceMs ?? (status.isRead === true ? nowMs : undefined);
+  const times = {
+    unmovedSinceMs,
+    readSinceMs,
+    stuckSinceMs,
+    probedSinceMs,
+    metSinceMs: metSince(status, earlier, nowMs),
+  };
   return { term, lastLogTerm, flushLsn, commitLsn, ...times, failedProbes, heard };
 }
 

@@ -251,6 +251,12 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
   return (known?.terms ?? []).flatMap((each) => (each.lsn === forkLsn ? [] : each.term));
 }
 
+/** Where two histories diverge, while the conflict is open, or after {@link proposeHistory} has trusted the replicas of neither. */
+export function unprovenForkOf(known: Baseline | undefined): Lsn | undefined {
+  if (known?.conflict !== undefined) return known.endLsn;
+  return known?.terms.length === 1 && realTermsOf(known).length === 0 ? known.decidedLsn : undefined;
+}
+
 interface Side {
   /**
    * The end of this history's known commits. While a compute writes to this history, the value is not updated, because each commit would

@@ -93,9 +93,3 @@ export function advisedBranchOf({ timelineId }: TenantTimelineId, lsn: Lsn): str
     .digest('hex')
     .slice(0, timelineId.length);
 }
-
-export function hasAdvisedBranch(timeline: TenantTimelineId, pageserver: PageserverAnswer): boolean {
-  if (pageserver.kind !== 'Position') return false;
-  const id = advisedBranchOf(timeline, pageserver.lowestLsn);
-  return pageserver.branches?.some(({ timelineId }) => timelineId === id) === true;
-}

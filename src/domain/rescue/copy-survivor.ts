@@ -54,9 +54,9 @@ function forgottenBranchPoint(
  */
 function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
   if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
-  const { uploadedLsn, lowestLsn } = pageserver;
+  const { uploadedLsn, highestLsn } = pageserver;
   const forks = replicas.flatMap(({ status }) => (status === undefined ? [] : (forkBetween(survivor, status) ?? [])));
-  return uploadedLsn < survivor.timelineStartLsn || forks.some(({ lsn }) => uploadedLsn <= lsn && lsn < lowestLsn);
+  return uploadedLsn < survivor.timelineStartLsn || forks.some(({ lsn }) => uploadedLsn <= lsn && lsn < highestLsn);
 }
 
 export function copySurvivor(input: RescueInput, rescue: SurvivorRescueIn<'Copying'>): RescueStep {

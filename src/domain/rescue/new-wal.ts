@@ -8,7 +8,7 @@ import { reachesPageserver } from '../replicas/pageserver-position.ts';
 import { differsFromPageserver, hasFed } from '../history/ingested.ts';
 import { REFILL_STALL_MS } from './foreign-compute.ts';
 import { hasReplayed, mayCancel, mayHaveSeeds } from './rescue.ts';
-import { hasGoneOn, isBeyond } from './seed.ts';
+import { hasGoneOn, isBeyond, isPeerInTheWay } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter } from './transitions.ts';
 import type { Scene } from './scene.ts';
@@ -81,19 +81,23 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested);
   if (replicas.some(isAccepted)) return abandon(input, { ...rescue, foreignTerm: undefined });
   const isBetter = ({ status }: Holder) => isBeyond(status, { lsn, foreignTerm }, input.baseline);
-  const canFeed = ({ id, status }: Holder) =>
-    input.managed.includes(id) &&
-    isFromBeforeLoss(scene, status) &&
-    status.lastLogTerm !== foreignTerm &&
-    status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
-    mayBeRead(status, position);
-  // If a replica is ahead of the pageserver, make the pageserver read that replica before any relay is created. A relay on the replica's
+  const canFeed = (each: Holder) =>
+    input.managed.includes(each.id) &&
+    isFromBeforeLoss(scene, each.status) &&
+    each.status.lastLogTerm !== foreignTerm &&
+    (each.status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) || !isBetter(each)) &&
+    mayBeRead(each.status, position);
+  // Damage may stop the pageserver. So read a damaged replica last, and only if the pageserver has already read all its commits.
+  const mayStopPageserver = ({ id, status }: Holder) =>
+    input.replicas.some((each) => each.id === id && each.state === 'Damaged') &&
+    position.lowestLsn < maxLsn(status.commitLsn, keepLsn);
+  // If a replica is ahead of any shard, make the pageserver read that replica before any relay is created. A relay on the replica's
   // own member would replace the replica and its WAL. A relay on another member would form a majority with the replica, and the two could
   // elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
-    isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
-    !input.replicas.some(({ id, state }) => id === each.id && state === 'Damaged');
+    isBeyond(each.status, { lsn: maxLsn(position.lowestLsn, keepLsn), foreignTerm }, input.baseline) &&
+    !mayStopPageserver(each);
   const better = replicas.filter((each) => isBetter(each) || feedsFirst(each));
   const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
   if (best === undefined) return feedAfterElection(scene, fedLsn);
@@ -123,9 +127,20 @@ function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn:
     : enter(input, rescue, { phase: 'Feeding', isReplayed: rescue.isReplayed, ...source });
 }
 
-/** Whether the pageserver can go on with the replica's WAL: there is no gap before it, and it is not known to be of another history. */
+/** Whether the slowest shard can go on with the replica's WAL: there is no gap before it, and it is not known to be of another history. */
 function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean {
-  return reachesPageserver(status, position) && !differsFromPageserver(status);
+  return reachesPageserver(status, { ...position, highestLsn: position.lowestLsn }) && !differsFromPageserver(status);
+}
+
+/**
+ * Refuses instead of restarting a pod whose `restore` would not create the seed, because a peer has later WAL. `followNewWal` has already
+ * let the pageserver read all such WAL that it can.
+ */
+export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
+  if (step.kind !== 'Restart' || step.seed === undefined) return step;
+  const { seed } = step;
+  const isRefused = replicas.some(({ id, status }) => id !== step.id && isPeerInTheWay(status, seed, input.baseline));
+  return isRefused ? { kind: 'Refuse', refusal: 'WalBehindGap' } : step;
 }
 
 export function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {

@@ -205,10 +205,10 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // If a replica has later WAL that the rescue cannot use (`WalBehindGap`), leave `committedLsn` out of the plan's id. A compute may still
-  // be writing to that replica, so the id would keep changing. An id without `committedLsn` is safe here: the only decision left to a
-  // person is to retire the timeline, and retiring deletes no WAL.
-  const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
+  // If the timeline can only be retired, leave the lost commits out of the plan's id. A compute may still be writing to a replica that
+  // the rescue cannot use, or for one of the shards, so the id would keep changing. That is safe, because retiring deletes no WAL.
+  const uncounted = { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
+  const bound = refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' ? uncounted : plan;
   return { ...plan, ...identify(input, bound, withLastRescue(salt, baseline?.rescue), earlier), refusal };
 }
 
@@ -377,9 +377,10 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
   // Refuse if the pageserver's shards are at different positions, but only if nothing can still bring them to the same position. WAL in
-  // remote storage, a source replica or a running compute may do that.
+  // remote storage, a source replica or a running compute may do that, but not a compute that the rescue refuses.
+  const mayResume = plan.hasCompute && foreignTerm === undefined;
   const isFinal =
-    plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !plan.hasCompute && plan.source === undefined;
+    plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !mayResume && plan.source === undefined;
   return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;
 }
 

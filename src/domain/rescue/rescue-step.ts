@@ -1,7 +1,9 @@
+import { minLsn } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
 import { INITIAL_TERM } from '../term.ts';
 import { append } from './append.ts';
-import { hasAdvisedBranch } from './branches.ts';
+import { branchPointOf, hasAdvisedBranch } from './branch-point.ts';
+import { lostBranchesAfter } from './branches.ts';
 import { copySurvivor, uploadBeforeCopy } from './copy-survivor.ts';
 import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
 import { presentOf } from './present.ts';
@@ -77,10 +79,15 @@ export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
 }
 
 /** Whether a person has given up a timeline that cannot be rescued: by `retire` in the annotation, or by creating the advised branch. */
-export function isGivenUp(input: RescueInput, id: string, refusal: RescueRefusal | undefined): boolean {
-  const { decision, timeline, pageserver } = input;
+export function isGivenUp(
+  input: RescueInput,
+  id: string,
+  refusal: RescueRefusal | undefined,
+  rescue?: Rescue,
+): boolean {
+  const { decision } = input;
   if (decision?.order === 'Retire' && decision.id === id) return mayRetire(refusal);
-  return FINAL.has(refusal) && hasAdvisedBranch(timeline, pageserver);
+  return FINAL.has(refusal) && hasAdvisedBranch(input, rescue);
 }
 
 export function mayRetire(refusal: RescueRefusal | undefined): boolean {
@@ -155,9 +162,17 @@ function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | 
 function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const refusal =
     step?.kind === 'Refuse' ? step.refusal : step?.kind === 'AppendRecord' ? 'NoPreviousRecord' : undefined;
-  const { decision, timeline, pageserver } = input;
-  const isOrdered =
-    (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(timeline, pageserver);
+  const { decision } = input;
+  const isOrdered = (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(input, rescue);
   const isLastResort = isOrdered && isOverlong(input, rescue);
-  return isLastResort || isGivenUp(input, rescue.id, refusal) ? retire(input, rescue, refusal) : undefined;
+  return isLastResort || isGivenUp(input, rescue.id, refusal, rescue)
+    ? retire(input, withoutRegainedBranches(input, rescue), refusal)
+    : undefined;
+}
+
+/** Takes branches off the plan's list of lost ones if the rescue has meanwhile brought back the WAL at which they begin. */
+function withoutRegainedBranches({ pageserver, baseline }: RescueInput, rescue: Rescue): Rescue {
+  if (pageserver.kind !== 'Position') return rescue;
+  const keptLsn = minLsn(rescue.lsn, branchPointOf(pageserver, baseline, rescue));
+  return { ...rescue, lostBranches: lostBranchesAfter(pageserver, rescue, keptLsn) };
 }

@@ -14,7 +14,7 @@ import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from
 import type { Reseeding, Scene } from './scene.ts';
 import type { Holder } from '../history/windows.ts';
 import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, nextPlanting, plant } from './planting.ts';
-import { followCompute, followNewWal, awaitRefill, yieldToQuorum } from './new-wal.ts';
+import { followCompute, followNewWal, awaitRefill, unlessRefusedByRestore, yieldToQuorum } from './new-wal.ts';
 
 // The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
 // seeds.
@@ -99,7 +99,7 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   if (!hasReplayEnded(scene, relay)) return { kind: 'Wait', on: 'Replay' };
   if (isUploaded) return enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn: lowestLsn });
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  const keepsEmptyRecords = input.emptyRecords === 'Needed';
+  const keepsEmptyRecords = rescue.keepsEmptyRecords || input.emptyRecords === 'Needed';
   const lsn = keepsEmptyRecords ? lowestLsn : uploadedLsn;
   return enter(input, rescue, {
     phase: 'Finalizing',
@@ -115,8 +115,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // Replace the relay with a seed before forcing the upload. The upload may make the pageserver drop WAL records that change no data, and
-  // the relay would send those records again.
+  // The relay stays until the pageserver has uploaded the data from it. But it is replaced with a seed before the pageserver drops WAL
+  // records that change no data, because it would send those records again.
+  if (input.emptyRecords === undefined) return forceUpload(scene);
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
 });
@@ -125,7 +126,7 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards are at different positions, only a running compute can bring them to the same position. So create one seed,
-  // and wait to see whether a compute connects to that seed.
+  // and wait to see whether a compute asks that seed for a vote.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -188,7 +189,7 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
     // majority, and could elect a compute.
     const source = able.find(({ id }) => id === rescue.source);
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
-    return first === undefined ? abandon(input, rescue) : step(scene, first);
+    return first === undefined ? abandon(input, rescue) : unlessRefusedByRestore(scene, step(scene, first));
   });
 }
 
@@ -261,12 +262,15 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
   // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   const isIntact = input.replicas.some(({ id, state }) => id === source?.id && state !== 'Damaged');
+  // A copy would skip the search in remote storage, which may find the known commits that the source lacks.
+  const mayFindCommits = rescue.readsPartialSegments && !hasReplayed(rescue) && rescue.committedLsn > rescue.keepLsn;
   if (
     source?.status.flushLsn === rescue.keepLsn &&
     // Do not copy a source with an outdated generation: the copies would get its list of members, which may be from before a migration.
     source.status.membership.generation >= scene.seed.membership.generation &&
     isIntact &&
     mayCopy &&
+    !mayFindCommits &&
     (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn
   )
     return copyInstead(rescue, source.id);
@@ -279,16 +283,19 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
 }
 
 function hasReplayEnded(
-  { input, rescue, position: { lowestLsn } }: Scene<PageserverRescueIn<'Replaying'>>,
+  { input, rescue, position: { lowestLsn, highestLsn } }: Scene<PageserverRescueIn<'Replaying'>>,
   relay: Present,
 ): boolean {
   const leftBytes = rescue.remoteLsn - lowestLsn;
   const isShort = leftBytes < LONG_RECORD_BYTES;
+  const readForMs = input.nowMs - (input.memory.positions.get(relay.id)?.readSinceMs ?? input.nowMs);
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has read from the relay. Otherwise the
-    // pageserver may simply not have connected yet.
-    (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
+    // If another shard has got further within the relay's WAL, the next record is whole.
+    (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
+    // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has had time to read from the relay.
+    // Otherwise the pageserver may not have connected yet, or only after its position was read.
+    ((relay.status?.isRead === true && readForMs >= REPLAY_STALL_MS) || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
   return leftBytes <= 0n || input.isNextRecordCut === true || hasStopped;

@@ -77,6 +77,11 @@ export function isBeyond(
   return hasWal(status) && !isOther && soundEnd(history, status) > lsn && status.lastLogTerm !== foreignTerm;
 }
 
+/** Whether a peer has usable WAL that the new replica would lack. A relay has the WAL that it reads from remote storage. */
+export function isPeerInTheWay(peer: ReplicaStatus, seed: Seed, history: History | undefined): boolean {
+  return isBeyond(peer, { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn }, history);
+}
+
 /**
  * Why `restore` must not create the seed that the pod's roster asks for; undefined if it may. The roster may be outdated, and a compute may
  * have written WAL since. The seed would lack that WAL, but could still vote in elections.
@@ -96,10 +101,10 @@ export function objectionToSeed(
       return { isFinal: false, message: `safekeeper ${id} has not reported whether it has the timeline` };
     statuses.set(id, answer.kind === 'Status' ? answer.status : undefined);
   }
-  const end = { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn };
   for (const [id, status] of statuses) {
     const hasMore =
-      status !== undefined && (isBeyond(status, id === own.id ? seed : end, history) || hasGoneOn(status, seed));
+      status !== undefined &&
+      ((id === own.id ? isBeyond : isPeerInTheWay)(status, seed, history) || hasGoneOn(status, seed));
     if (hasMore)
       return {
         isFinal: true,

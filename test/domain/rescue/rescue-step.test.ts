@@ -152,16 +152,59 @@ describe('a compute in a term that the operator has never seen', () => {
   });
 });
 
-test('shards that differ get seeds only for a running compute', () => {
+test('shards that differ get seeds only for a compute that raises the term of the first seed', () => {
   const pageserver = position(1_000n, { highestLsn: 1_100n });
-  const step = (compute?: string) =>
+  const step = (writer: number, term: bigint, compute?: string) =>
     stepAt(
-      { 1: written(1_000, [3, 1_000]), 2: LOST, 3: LOST },
+      { 1: changed(written(1_000, [writer, 1_000]), { term, hasMetCompute: true }), 2: LOST, 3: LOST },
       { phase: 'Seeding', term: 3n, compute },
       { pageserver },
     );
-  expect(step()).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
-  expect(step('Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
+  expect(step(3, 3n)).toMatchObject({ kind: 'SetTermHistory', writer: 0n, vote: 0n });
+  expect(step(0, 0n)).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
+  expect(step(0, 3n)).toMatchObject({ rescue: { compute: 'Found', term: 3n } });
+  expect(step(0, 3n, 'Found')).toMatchObject({ kind: 'SetTermHistory', writer: 3n, vote: 3n });
+  expect(step(3, 3n, 'Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
+});
+
+test('the relay stays while one shard has read less of it than another', () => {
+  const step = (highestLsn: bigint) =>
+    stepAt({ 1: relay({ isRead: true }), 2: SEALED, 3: SEALED }, REPLAYING, {
+      pageserver: position(1_000n, { highestLsn }),
+    });
+  expect(step(2_000n)).toEqual({ kind: 'Wait', on: 'Replay' });
+  expect(step(BigInt(2 * SEGMENT))).toMatchObject({ rescue: { phase: 'Seeding' } });
+});
+
+test('the relay stays for a pageserver that has only just connected', () => {
+  const memory = remember(EMPTY_MEMORY, observe({ 1: relay() }), NOW_MS);
+  const answers = { 1: relay({ isRead: true }), 2: SEALED, 3: SEALED };
+  const { input, plan } = situation(answers);
+  const nowMs = NOW_MS + 60_000;
+  const rescue = { ...beginRescue(input, plan), ...REPLAYING };
+  const step = (sinceMs: number) =>
+    nextRescueStep({ ...input, nowMs, memory: remember(memory, observe(answers), sinceMs) }, rescue);
+  expect(step(nowMs)).toEqual({ kind: 'Wait', on: 'Replay' });
+  expect(step(nowMs - 10_000)).toMatchObject({ rescue: { phase: 'Seeding' } });
+});
+
+test('no pod is restarted for a seed that restore would refuse', () => {
+  const stored = { phase: 'Probing', remoteLsn: BigInt(SEGMENT), term: 3n };
+  const step = (third: Answer) => stepAt({ 1: SEALED, 2: SEALED, 3: third }, stored);
+  expect(step(SEALED)).toMatchObject({ kind: 'Restart' });
+  expect(step(written(9_000, [3, 5_000]))).toEqual({ kind: 'Refuse', refusal: 'WalBehindGap' });
+});
+
+test('a source that ends in records without data is not copied while remote storage may have known commits', () => {
+  const pageserver = position(1_000n, { isUploaded: false, uploadedLsn: 900n });
+  const step = (committedLsn: bigint) =>
+    stepAt(
+      { 1: written(1_000, [3, 100]), 2: SEALED, 3: SEALED },
+      { source: 1n, term: 3n, readsPartialSegments: true, committedLsn },
+      { pageserver, emptyRecords: 'Droppable' },
+    );
+  expect(step(1_000n)).toMatchObject({ rescue: { way: 'Survivor' } });
+  expect(step(5_000n)).toMatchObject({ rescue: { way: 'Pageserver', keepsEmptyRecords: true } });
 });
 
 test.each([

@@ -10,6 +10,7 @@ import { answersOf, hasAnswered } from '../../../domain/observation.ts';
 import { isConnected } from '../../../domain/recovery/fence.ts';
 import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
+import { branchPointOf } from '../../../domain/rescue/branch-point.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -42,7 +43,11 @@ function causeOfRefusal(
   const { cluster, timeline } = observed;
   const { tenantId, timelineId } = timeline;
   const controller = cluster.spec.storageController;
-  const branch = () => createBranch(observed, pageserver.kind === 'Position' ? pageserver.lowestLsn : undefined);
+  const branch = () =>
+    createBranch(
+      observed,
+      pageserver.kind === 'Position' ? branchPointOf(pageserver, input.baseline, observed.rescue) : undefined,
+    );
   switch (kind) {
     case 'PageserverNotNamed':
       return { kind, hasController: controller !== undefined };

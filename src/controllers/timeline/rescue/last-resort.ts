@@ -4,6 +4,7 @@ import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/time
 import { type LastResort, UNKNOWN_PAGESERVER } from '../../../domain/next-steps/late-rescue.ts';
 import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
 import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
+import { branchPointOf } from '../../../domain/rescue/branch-point.ts';
 import { isOverlong } from '../../../domain/rescue/rescue.ts';
 import type { Judged, ReconcileContext } from '../steps.ts';
 
@@ -26,7 +27,8 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
     return { kind: 'PageserverNotNamed', hasController: cluster.spec.storageController !== undefined };
   const answer = cluster.pageservers.positions.read(timeline)?.answer;
   if (answer?.kind !== 'Position') return undefined;
-  return { kind: 'Branch', lsn: answer.lowestLsn, request: createBranch(context, answer.lowestLsn) };
+  const lsn = branchPointOf(answer, context.record.positions.baseline, rescue);
+  return { kind: 'Branch', lsn, request: createBranch(context, lsn) };
 }
 
 function isStalled({ conditions }: TimelineVerdict): boolean {
