@@ -203,6 +203,15 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     setup: () => ({ remoteWal: true }),
     steps: () => ['machineFailsInBulkLoad'],
   },
+  partialSegments: {
+    chance: 0.6,
+    // On other volumes the operator restarts no pod, so `restore` never reads the bucket.
+    suits: ({ pageserver, remoteWal, isProtected, volume }) =>
+      pageserver && remoteWal && isProtected && volume === 'Claim',
+    setup: (random) => ({ partialUploadS: random.pick([5, 15, 60]) }),
+  },
+  shards: { chance: 0.1, suits: hasPageserver, setup: () => ({ hasShards: true, storageController: true }) },
+  emptyRecord: { chance: 0.06, suits: hasPageserver, steps: () => ['goIdle', 'machineFails'] },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

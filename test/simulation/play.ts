@@ -182,7 +182,8 @@ class Game {
     const timelines = neon.liveTimelines.filter((each) => isHealthy(world, each) && !each.isGivenUp);
     if (timelines.some((each) => each.hasEverForked)) pageserver.upload();
     const before = new Map(timelines.map((each) => [each, each.acknowledged.end]));
-    const stuck = () => timelines.filter((each) => pageserver.of(each).memory <= before.get(each)!);
+    const stuck = () =>
+      timelines.filter((each) => pageserver.shardsOf(each).some(({ memory }) => memory <= before.get(each)!));
     pageserver.crash();
     for (const timeline of timelines) neon.startCompute(timeline);
     this.tell('the pageserver crashes, and new computes start');

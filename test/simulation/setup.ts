@@ -39,6 +39,10 @@ export interface Setup extends NeonOptions {
   /** With `spec.pageservers`. Computes then keep their WAL, and start on old disks too, as Postgres does. */
   readonly pageserver: boolean;
   readonly remoteWal: boolean;
+  /** Safekeepers upload their partial segments so often, and `restore` can read the bucket. 0 if it cannot. */
+  readonly partialUploadS: number;
+  /** The tenant has a second shard, which uploads sooner than the first. It needs the storage controller. */
+  readonly hasShards: boolean;
   readonly autoRescue: boolean;
   /** Nodes with local volumes, and who creates the pods; needs protection. */
   readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
@@ -83,6 +87,8 @@ export const PLAIN_SETUP: Setup = {
   hasPolicies: false,
   pageserver: false,
   remoteWal: false,
+  partialUploadS: 0,
+  hasShards: false,
   autoRescue: false,
   nodes: 'None',
   replacesVolumes: false,

@@ -6,6 +6,7 @@ import { POD_LABELS, Pods } from './machine/pods.ts';
 import { Random } from './machine/random.ts';
 import { Time } from './machine/time.ts';
 import { Neon } from './neon/neon.ts';
+import { Bucket } from './neon/bucket.ts';
 import { Pageserver, PAGESERVER_URL } from './neon/pageserver.ts';
 import { SafekeeperApi } from './neon/safekeeper-api.ts';
 import { type Disk, marksOf, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
@@ -60,6 +61,9 @@ export class World {
     this.network.hasSlowDigests = setup.slowDigests;
     this.neon = new Neon(setup, this.time, this.random.fork());
     if (setup.pageserver) new Pageserver(this).hasRemoteStorage = setup.remoteWal;
+    if (setup.hasShards && setup.storageController) this.pageserver?.addShard();
+    if (setup.pageserver && setup.remoteWal && setup.partialUploadS > 0)
+      this.neon.bucket = new Bucket(this.neon, setup.partialUploadS);
     this.storageController = new StorageController(this.neon);
     this.operator = new Operator(this.hostOf('operator'), 'operator', setup.isProtected);
     this.rival = new Operator(this.hostOf('rival'), 'rival');

@@ -55,6 +55,7 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
   const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
   return (
     (/survivor's last segment|does not read it/.test(unknown) && hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
+    (unknown.includes('partial segments') && world.neon.bucket?.partialsOf(timeline).some(({ log }) => hasIt(log))) ||
     (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine) ||
     (/quarantine\/[^,]*leaves them unused/.test(unknown) && isInQuarantine)
   );
@@ -62,7 +63,7 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
 
 /** For the trace: what each part has of the timeline, in records. */
 export function describeLeft({ neon, pageserver }: World, timeline: Timeline): string {
-  const { log, uploaded, memory } = pageserver!.of(timeline);
+  const { log, uploaded, memory, second } = pageserver!.of(timeline);
   const describe = (each: Log) => `${each.end} (${commonLength(each, timeline.acknowledged)} acknowledged)`;
   const replicas = neon.safekeepers.flatMap(({ id, disk }) =>
     Object.entries({ replica: disk.get(timeline), quarantine: setAsideOf(disk, timeline) }).flatMap(([place, each]) =>
@@ -74,13 +75,21 @@ export function describeLeft({ neon, pageserver }: World, timeline: Timeline): s
     `${timeline.name} has acknowledged ${timeline.acknowledged.end}`,
     `pageserver: ${describe(prefixOf(log, memory))}, uploaded ${uploaded}`,
     `remote storage: ${describe(timeline.remoteFrom(memory))}`,
+    ...(second ? [`second shard: ${second.memory}, uploaded ${second.uploaded}`] : []),
+    ...(neon.bucket?.partialsOf(timeline) ?? []).map(
+      (each) => `partial segment: ${describe(each.log)}, commit ${each.committed.end}`,
+    ),
     ...replicas,
     ...(compute instanceof Postgres ? [`compute: ${compute.end}, term ${compute.leader?.term}`] : []),
   ].join('; ');
 }
 
 /** How far the pageserver's upload, remote storage and the members that the plan does not give up have the acknowledged WAL. */
-export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { absent }: RescueEntry): number {
+export function storedEnd(
+  { neon, pageserver }: World,
+  timeline: Timeline,
+  { absent, readsPartialSegments }: RescueEntry,
+): number {
   const { log, uploaded, memory } = pageserver!.of(timeline);
   const remote = timeline.remoteFrom(memory);
   const replicas = timeline.members
@@ -93,5 +102,7 @@ export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { abs
   // No database can use WAL that begins after a gap.
   for (const each of replicas.toSorted((a, b) => (a.start ?? 0) - (b.start ?? 0)))
     if ((each.start ?? 0) <= Math.max(end, memory)) end = Math.max(end, endOf(committedOf(each)));
+  for (const { start, committed } of readsPartialSegments ? neon.bucket!.partialsOf(timeline) : [])
+    if (start <= Math.max(end, memory)) end = Math.max(end, endOf(committed));
   return end;
 }

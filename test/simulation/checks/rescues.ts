@@ -74,12 +74,26 @@ export class RescueChecks {
         };
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
+      const [, advised] =
+        (pageserver.isSharded && /ancestor_start_lsn":"(.*?)"/.exec(resources.describe(timeline))) || [];
+      const isMixed = advised !== undefined && !pageserver.doShardsAgree(timeline, parsePosition(advised));
+      if (knowledge.watched(`${name} would get a mixed branch`, isMixed) > SCAN_S)
+        yield {
+          kind: 'the shards of an advised branch have different histories',
+          detail: resources.describe(timeline),
+        };
       const isDead = pageserver.cannotServe(timeline);
       // Without an object only the cluster's message counts it.
       const isRetired = resources.objectOf(timeline)
         ? rescueOf(world, timeline)?.phase === 'Retired'
         : isDead && this.areAllDeadRetired();
-      if (isRetired && !isDead && !timeline.isGivenUp && !this.isCutOffByGap(timeline))
+      if (
+        isRetired &&
+        !isDead &&
+        !timeline.isGivenUp &&
+        !this.isCutOffByGap(timeline) &&
+        !this.doShardsStayApart(timeline)
+      )
         yield {
           kind: hasNotEnded(rescueOf(world, timeline))
             ? 'a rescue ends in its last resort'
@@ -134,6 +148,16 @@ export class RescueChecks {
           (takesNoSeeds && pageserver.contradicts(timeline, each)),
       );
     return rescueOf(world, timeline)?.refusal === 'WalBehindGap' && hasGap && !this.hasQuorum(timeline);
+  }
+
+  /** The shards have different histories, or the first has all WAL that is left and the second has more. */
+  private doShardsStayApart(timeline: Timeline): boolean {
+    const [entry, { memory, second }] = [rescueOf(this.world, timeline), this.pageserver.of(timeline)];
+    if (second === undefined || entry?.refusal === undefined) return false;
+    if (!this.pageserver.doShardsAgree(timeline, Math.min(memory, second.memory))) return true;
+    return (
+      entry.refusal === 'ShardsDiffer' && second.memory > memory && memory >= this.whatIsLeft(timeline, entry).left.end
+    );
   }
 
   private areAllDeadRetired(): boolean {
@@ -227,7 +251,9 @@ export class RescueChecks {
     const detail = `${describeReplicas(world, timeline)}: ${JSON.stringify(entry)}`;
     const isUndisturbed =
       this.faultAtMs < Math.min(Date.parse(entry.startedAt!) - world.time.wallMs, 0) + world.time.nowMs;
-    if (parsePosition(entry.lsn) < parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.plan.keepLsn!))
+    const promised = parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.plan.keepLsn!);
+    // A last record without data may be dropped.
+    if (parsePosition(entry.lsn) < promised - Number(promised === timeline.emptyRecord?.end))
       yield { kind: 'a rescue keeps less than its plan', detail };
     if (!this.hasQuorum(timeline) && world.time.nowMs - this.faultAtMs > SCAN_S * 1_000)
       yield {
@@ -240,7 +266,8 @@ export class RescueChecks {
   private whatIsLeft(timeline: Timeline, plan: RescueEntry): Omit<Decided, 'plan' | 'stage'> {
     const { acknowledged, compute, hasLostCommits } = timeline;
     // Which of two histories goes on is the person's choice.
-    const stored = hasLostCommits ? 0 : storedEnd(this.world, timeline, plan);
+    const readsPartialSegments = this.world.neon.bucket !== undefined;
+    const stored = hasLostCommits ? 0 : storedEnd(this.world, timeline, { ...plan, readsPartialSegments });
     // A compute whose history an earlier rescue has given up must not go on.
     if (hasLostCommits || !(compute instanceof Postgres) || compute.isGivenUp || !compute.hasWalFrom(stored))
       return { left: prefixOf(acknowledged, stored), compute: undefined, isComputeShown: true };

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Random } from '../machine/random.ts';
 import type { Time } from '../machine/time.ts';
+import type { Bucket } from './bucket.ts';
 import { Compute } from './compute.ts';
 import { lastTermOf, type Log } from './log.ts';
 import { NO_MEMBERSHIP } from './membership.ts';
@@ -74,6 +75,7 @@ export class Neon extends EventEmitter<Events> {
   /** For how long after a safekeeper's start DNS still gives its cached answer that the name does not exist. */
   dnsLagS = 0;
   pageserver: Pageserver | undefined;
+  bucket: Bucket | undefined;
   options: NeonOptions;
   readonly time: Time;
   readonly random: Random;

@@ -10,6 +10,7 @@ export const PAGESERVER_URL = 'http://pageserver.invalid:9898';
 
 /** Of Neon: `compaction_period`, at the end of which layers are flushed. */
 const HOUSEKEEPING_MS = 20_000;
+const SECOND_SHARD_UPLOAD_MS = 7_000;
 
 interface Position {
   memory: number;
@@ -18,11 +19,14 @@ interface Position {
   log: Log;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
+  /** The same of the second shard. */
+  readonly second?: Position | undefined;
 }
 
 /** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
 export class Pageserver {
   isDown = false;
+  isSharded = false;
   /** As without a broker. */
   takesNoWal = false;
   /** Whether safekeepers upload their whole segments. */
@@ -55,22 +59,36 @@ export class Pageserver {
     neon.time.every(HOUSEKEEPING_MS, () => !this.isDown && this.checkpointTimeout?.startsWith('1s') && this.upload());
   }
 
+  /** The second shard has more data, so it uploads by itself. After a crash it is ahead of the first. */
+  addShard(): void {
+    this.isSharded = true;
+    this.neon.time.every(SECOND_SHARD_UPLOAD_MS, () => {
+      for (const { second } of this.isDown ? [] : this.positions.values()) second!.uploaded = second!.memory;
+    });
+  }
+
+  shardsOf(timeline: Timeline): Position[] {
+    const first = this.of(timeline);
+    return first.second ? [first, first.second] : [first];
+  }
+
+  doShardsAgree(timeline: Timeline, position: number): boolean {
+    return new Set(this.shardsOf(timeline).map(({ authors }) => authors[Math.floor(position)])).size === 1;
+  }
+
+  /** The position of the first shard. */
   of(timeline: Timeline): Position {
     if (!this.positions.has(timeline)) {
-      this.positions.set(timeline, {
-        memory: 1,
-        uploaded: 1,
-        log: timeline.acknowledged,
-        authors: [undefined, authorAt(timeline.acknowledged, 1)],
-      });
+      const log = timeline.acknowledged;
+      const begin = () => ({ memory: 1, uploaded: 1, log, authors: [undefined, authorAt(log, 1)] });
+      this.positions.set(timeline, { ...begin(), second: this.isSharded ? begin() : undefined });
       timeline.remoteEnd ??= 0;
     }
     return this.positions.get(timeline)!;
   }
 
   /** Whether the replica has other records than it. Histories that have parted never meet again. */
-  contradicts(timeline: Timeline, { log, start = 0 }: Replica): boolean {
-    const { memory, authors } = this.of(timeline);
+  contradicts(timeline: Timeline, { log, start = 0 }: Replica, { memory, authors } = this.of(timeline)): boolean {
     const end = Math.floor(Math.min(memory, log.end));
     return end > start && authorAt(log, end) !== authors[end];
   }
@@ -87,14 +105,13 @@ export class Pageserver {
     return [timeline, ...(ancestor ? this.lineOf(ancestor) : [])];
   }
 
-  /** Whether it was deleted, or lacks its own record at the branch point. */
+  /** Whether it was deleted, or a shard lacks its own record at the branch point. */
   cannotServe(timeline: Timeline): boolean {
     const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
-    const position = ancestor && this.of(ancestor);
+    const lacksIt = ({ memory, authors }: Position) => memory < at || authors[at] !== author;
     return (
       this.deleted.has(timeline) ||
-      (position !== undefined &&
-        (position.memory < at || position.authors[at] !== author || this.cannotServe(ancestor!)))
+      (ancestor !== undefined && (this.shardsOf(ancestor).some(lacksIt) || this.cannotServe(ancestor)))
     );
   }
 
@@ -110,7 +127,16 @@ export class Pageserver {
   }
 
   upload(): void {
-    for (const position of this.positions.values()) position.uploaded = position.memory;
+    for (const timeline of this.positions.keys())
+      for (const position of this.hasData(timeline) ? this.shardsOf(timeline) : []) position.uploaded = position.memory;
+  }
+
+  /** False if it has only a record without data since its upload. It uploads such a record only if the tenant is sharded. */
+  private hasData(timeline: Timeline): boolean {
+    const [{ memory, uploaded, authors }, empty] = [this.of(timeline), timeline.emptyRecord];
+    return (
+      this.isSharded || memory !== uploaded + 1 || memory !== empty?.end || authors[memory] !== authorAt(empty, memory)
+    );
   }
 
   start(): void {
@@ -120,7 +146,12 @@ export class Pageserver {
 
   crash(): void {
     this.startedMs = this.neon.time.wallMs;
-    for (const position of this.positions.values()) position.memory = position.uploaded;
+    this.dropMemory();
+  }
+
+  private dropMemory(): undefined {
+    for (const timeline of this.positions.keys())
+      for (const position of this.shardsOf(timeline)) position.memory = position.uploaded;
   }
 
   /** Drops deleted timelines and all but the last records of the others, so that a long history takes no more memory. */
@@ -135,12 +166,15 @@ export class Pageserver {
     for (const author of this.commitTimesMs.keys()) if (!kept.has(author)) this.commitTimesMs.delete(author);
   }
 
-  readonly serve: Server = ({ method, path, query, body = '' }) => {
+  readonly serve: Server = ({ method, path: sent, query, body = '' }) => {
     if (this.isDown) return 'Dropped';
     const tenant = `/v1/tenant/${TENANT_ID}`;
-    if (path === '/v1/tenant') return json([{ id: TENANT_ID, generation: 1, state: { slug: 'Active' } }]);
+    const ids = this.isSharded ? [`${TENANT_ID}-0002`, `${TENANT_ID}-0102`] : [TENANT_ID];
+    const shard = ids.findIndex((id) => sent.includes(id));
+    const path = sent.replace(/-0[01]02/, '');
+    if (path === '/v1/tenant') return json(ids.map((id) => ({ id, generation: 1, state: { slug: 'Active' } })));
     if (path === `${tenant}/timeline`)
-      return { ...json(this.listed().map((each) => this.infoOf(each))), headers: this.headers };
+      return { ...json(this.listed().map((each) => this.infoOf(each, shard))), headers: this.headers };
     if (path === `${tenant}/timeline_and_offloaded`) {
       const infos = [...this.archived].map((each) => this.infoOf(each));
       return json({
@@ -151,7 +185,9 @@ export class Pageserver {
       return this.timeOf(this.neon.timeline(path.split('/').at(-2))!, parsePosition(query.slice('lsn='.length)));
     if (path === `${tenant}/config`)
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.checkpointTimeout } });
-    if (path.endsWith('/layer')) return json({ in_memory_layers: [{}] });
+    if (path.endsWith('/layer'))
+      return json({ in_memory_layers: this.hasData(this.neon.timeline(path.split('/').at(-2))!) ? [{}] : [] });
+    if (path === `${tenant}/reset`) return json(this.dropMemory() ?? null);
     if (method !== 'PATCH' || path !== '/v1/tenant/config')
       return method === 'GET' ? NO_ROUTE : refusal(400, 'unexpected');
     this.checkpointTimeout = JSON.parse(body).checkpoint_timeout ?? undefined;
@@ -200,8 +236,8 @@ export class Pageserver {
     return { ...json(written), headers: this.headers };
   }
 
-  private infoOf(timeline: Timeline) {
-    const { memory, uploaded } = this.of(timeline);
+  private infoOf(timeline: Timeline, shard = 0) {
+    const { memory, uploaded } = this.shardsOf(timeline)[shard]!;
     const [ancestor, branchPoint] = this.ancestors.get(timeline) ?? [];
     return {
       ancestor_timeline_id: ancestor?.id ?? null,
@@ -225,8 +261,9 @@ export class Pageserver {
         const { commit, log } = replica;
         const isRelay = log.history.at(-1)?.term === 0;
         replica.isRead = commit > this.of(timeline).memory;
-        const sent = isRelay && timeline.remoteLog ? timeline.remoteFrom(this.of(timeline).memory) : undefined;
-        this.take(timeline, sent ? { ...replica, commit: Math.min(commit, sent.end) } : replica, sent ?? log);
+        for (const position of this.shardsOf(timeline))
+          if (isRelay) this.takeFromRelay(timeline, position, replica);
+          else this.take(timeline, position, replica, log);
         const whole = positionAt(bytesAt(commit) - (bytesAt(commit) % SEGMENT_BYTES));
         if (
           timeline.remoteEnd === undefined ||
@@ -237,14 +274,26 @@ export class Pageserver {
           continue;
         if (timeline.remoteLog && timeline.remoteLog.history[0]?.start !== log.history[0]?.start)
           timeline.earlierRemote.push(timeline.remoteFrom(Infinity));
-        Object.assign(timeline, { remoteEnd: whole, remoteLog: log });
+        Object.assign(timeline, { remoteEnd: whole, remoteLog: log, remoteAtMs: this.neon.time.wallMs });
       }
     }
   }
 
+  /** A relay reads whole segments from remote storage, and a partial one from its disk. */
+  private takeFromRelay(timeline: Timeline, position: Position, relay: Replica): void {
+    const { commit, lastSegment } = relay;
+    const whole = timeline.remoteLog ? timeline.remoteFrom(position.memory) : relay.log;
+    this.take(
+      timeline,
+      position,
+      { ...relay, commit: Math.min(commit, whole.end, lastSegment?.start ?? commit) },
+      whole,
+    );
+    if (lastSegment && position.memory >= lastSegment.start) this.take(timeline, position, relay, lastSegment.log);
+  }
+
   /** It knows no terms. In the middle of another history it finds no record, but where a replica begins it takes any. */
-  private take(timeline: Timeline, { commit, start = 0 }: Replica, log: Log): void {
-    const position = this.of(timeline);
+  private take(timeline: Timeline, position: Position, { commit, start = 0 }: Replica, log: Log): void {
     const { memory, authors } = position;
     if (start > memory || commit < memory + 1 || (start < memory && authorAt(log, memory) !== authors[memory])) return;
     const next = authorAt(log, memory + 1) as Partial<Author>;

@@ -25,6 +25,10 @@ export interface Replica {
   damage?: { readonly atMs: number; readonly position: number };
   /** It was created for a rescue, and no compute has greeted it. */
   isUnmet?: true;
+  /** The name of its partial segment in remote storage. */
+  uploaded?: string;
+  /** Of a relay: the partial segment that `restore` has written to its disk. */
+  lastSegment?: { readonly log: Log; readonly start: number } | undefined;
   /** The pageserver streams from it. */
   isRead?: boolean;
   /** Its control file cannot be loaded. */

@@ -53,6 +53,8 @@ export class StorageController {
 
   readonly serve: Server = (request) => {
     if (!this.isUp) return 'Reset';
+    const { pageserver } = this.neon;
+    if (pageserver?.isSharded && request.path.endsWith('/config')) return pageserver.serve(request);
     if (/\/timeline(_and_offloaded)?$/.test(request.path)) return this.listTimelines(request.path);
     const [, id, action] = /\/timeline\/(\w+)\/(\w+)$/.exec(request.path) ?? [];
     const timeline = this.neon.timeline(id);

@@ -32,8 +32,12 @@ export class Timeline {
   remoteEnd: number | undefined;
   /** Whose bytes these segments have. */
   remoteLog: Log | undefined;
+  /** Wall time at which the last of them was uploaded. */
+  remoteAtMs: number | undefined;
   /** The whole segments from before each new beginning. The segment of that beginning has zeros up to it. */
   readonly earlierRemote: Log[] = [];
+  /** The last record of this log changes no data. No client has waited for it, so it is not acknowledged. */
+  emptyRecord: Log | undefined;
   /** Any eight bytes in the middle of a record. */
   rowBytes = 'some row';
   deletedAtMs: number | undefined;

@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto';
 import { authorAt } from './log.ts';
 import type { Neon } from './neon.ts';
+import type { Pageserver } from './pageserver.ts';
 import type { Replica } from './safekeeper.ts';
 import type { Timeline } from './timeline.ts';
 import { bytesAt, positionAt, SEGMENT_BYTES } from './wire.ts';
 
 // The few bytes of WAL that the product looks at. Each simulated record ends with a commit, whose time tells its author.
 
-const [PAGE_BYTES, COMMIT_BYTES] = [8192, 40];
+export const [PAGE_BYTES, COMMIT_BYTES] = [8192, 40];
 const POSTGRES_EPOCH_US = 946_684_800_000_000n;
 
 const numbers = new WeakMap<object, number>();
@@ -28,7 +29,7 @@ export function fingerprintOf(neon: Neon, { log }: Replica, until: number): stri
 }
 
 /** The addresses of the commit that ends at this position. Every position is 40 bytes into a page, so a page header splits it. */
-function commitAddresses(position: number): number[] {
+export function commitAddresses(position: number): number[] {
   const page = bytesAt(position) - (bytesAt(position) % PAGE_BYTES);
   const after = page % SEGMENT_BYTES === 0 ? 0 : 16;
   const before = COMMIT_BYTES - after;
@@ -52,17 +53,24 @@ export function digestOfByte(neon: Neon, timeline: Timeline, replica: Replica, a
     // At the pageserver's position, a replica with another history has the middle of a record. In remote storage the records of all
     // histories have the same boundaries, so that only their bytes tell them apart.
     const isRemote = !isOwn && log.end > position;
-    if (position !== pageserver.of(timeline).memory || isRemote || !pageserver.contradicts(timeline, replica))
-      link.writeBigUInt64LE(BigInt(commitAddresses(position)[0]!));
+    const isSplit = pageserver
+      .shardsOf(timeline)
+      .some((shard) => position === shard.memory && pageserver.contradicts(timeline, replica, shard));
+    if (isRemote || !isSplit) link.writeBigUInt64LE(BigInt(commitAddresses(position)[0]!));
     return sha256(link.subarray(inLink, inLink + 1));
   }
   const inCommit = commitAddresses(position).indexOf(address);
   const author = position > (log.history[0]?.start ?? 0) && position <= log.end ? authorAt(log, position) : undefined;
   if (inCommit < 0 || (!isOwn && author === undefined)) return undefined;
+  return sha256(commitRecord(pageserver, authorAt(log, position)!, position).subarray(inCommit, inCommit + 1));
+}
+
+/** The commit that ends at this position, without its checksum. */
+export function commitRecord(pageserver: Pageserver, author: object, position: number): Buffer {
   const commit = Buffer.alloc(COMMIT_BYTES);
   commit.writeUInt32LE(34);
   commit.writeBigUInt64LE(BigInt(bytesAt(position - 1)), 8);
   commit.set([1, 0, 0, 0, 0, 0, 0, 255, 8], 17);
-  commit.writeBigInt64LE(pageserver.commitTimeUs(authorAt(log, position)!, position) - POSTGRES_EPOCH_US, 26);
-  return sha256(commit.subarray(inCommit, inCommit + 1));
+  commit.writeBigInt64LE(pageserver.commitTimeUs(author, position) - POSTGRES_EPOCH_US, 26);
+  return commit;
 }

@@ -16,6 +16,7 @@ import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
 import { json, type Reply, type Request, type Response } from '../machine/network.ts';
 import { allowsEviction, CONTAINER, POD_LABELS } from '../machine/pods.ts';
 import { StatefulSetController } from '../machine/stateful-set.ts';
+import { BUCKET_FLAG } from '../neon/bucket.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
 import { applyPolicy, POLICIES, POLICY_API } from './admission-policy.ts';
@@ -132,9 +133,10 @@ export class Protection {
   /** Without a name, that of the template. */
   private podSpec(claimName?: string) {
     const { volume } = this.world.setup;
-    if (volume === 'None') return { containers: [{ ...CONTAINER, volumeMounts: [] }] };
+    const container = { ...CONTAINER, args: [...CONTAINER.args, ...(this.world.neon.bucket ? [BUCKET_FLAG] : [])] };
+    if (volume === 'None') return { containers: [{ ...container, volumeMounts: [] }] };
     const source = volume === 'EmptyDir' ? { emptyDir: {} } : claimName && { persistentVolumeClaim: { claimName } };
-    return { containers: [CONTAINER], ...(source && { volumes: [{ name: 'data', ...source }] }) };
+    return { containers: [container], ...(source && { volumes: [{ name: 'data', ...source }] }) };
   }
 
   fencingOf(safekeeper: Safekeeper): NonNullable<RestoreFlags['fencing']> {

@@ -1,4 +1,4 @@
-import type { RestoreReport } from '../../../src/api/roster.ts';
+import { CONTAINER_REVISION, type RestoreReport } from '../../../src/api/roster.ts';
 import { Failure } from '../../../src/base/failure.ts';
 import { exitCodeOf } from '../../../src/cli/restore/summary.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../src/domain/ids.ts';
@@ -10,6 +10,7 @@ import type { Faults } from '../../../src/restore/disk-check.ts';
 import { followRoster, type FollowRosterOptions } from '../../../src/restore/follow-roster.ts';
 import { RefillProof } from '../../../src/restore/pod/pod-proof.ts';
 import { startCommand } from '../../../src/restore/pod/start-command.ts';
+import { findRemoteTail } from '../../../src/restore/remote-tail.ts';
 import { restore, type RestoreResult } from '../../../src/restore/restore.ts';
 import type { RestoreOptions } from '../../../src/restore/restore-options.ts';
 import type { StoppedSafekeeper } from '../../../src/restore/stopped-safekeeper.ts';
@@ -87,6 +88,8 @@ export class Restore {
     this.neon = neon;
     this.safekeeper = safekeeper;
     this.host = host;
+    // The operator lets only a `restore` that reports its revision read the bucket.
+    if (neon.bucket) this.report = { ...this.report, revision: CONTAINER_REVISION };
   }
 
   readonly serve: Server = ({ method, path, headers = {} }) => {
@@ -168,6 +171,7 @@ export class Restore {
     fencing = 'Always',
   }: RestoreFlags): RestoreOptions {
     const { clock, network, random } = this.host;
+    const { bucket } = this.neon;
     const http = network.client(this.process.signal) as HttpClient;
     const log = loggerOf(this.host, `restore ${this.safekeeper.id}`);
     const { warn } = log;
@@ -197,6 +201,7 @@ export class Restore {
       storageController: url === undefined ? undefined : new StorageControllerClient({ http, url }),
       onSealed: (seals) => (this.report = { ...this.report, sealed: { ...seals, isManaged: pod !== undefined } }),
       onFailure: (failure) => (this.report = { ...this.report, failure: failure as RestoreReport['failure'] }),
+      findRemoteTail: bucket && ((...request) => findRemoteTail(bucket as never, ...request)),
       files: undefined as never,
       transfers: new TransferRegistry(clock),
       random: () => `${random.between(0, 2 ** 31)}`,
@@ -303,13 +308,13 @@ export class Restore {
       load: async () => ({ map: timelineMapOf(neon, safekeeper), quarantinedTerms: new Map() }),
       pull: this.pull,
       copyAhead: this.copyAhead,
-      plant: async (_map, id, seed) => {
+      plant: async (_map, id, seed, lastSegment) => {
         const { generation, members } = seed.membership;
         const [start, end] = [seed.lsn, seed.relayUntilLsn ?? seed.lsn].map((lsn) => positionAt(Number(lsn)));
         const membership = { generation, members: members.map((member) => Number(member.id)) };
-        await change(() =>
-          replace(safekeeper, timelineOf(id), seedReplica(Number(writerOf(seed)), start!, end!, membership)),
-        );
+        const replica = seedReplica(Number(writerOf(seed)), start!, end!, membership);
+        if (lastSegment) replica.lastSegment = neon.bucket!.lastRead.get(timelineOf(id));
+        await change(() => replace(safekeeper, timelineOf(id), replica));
         return undefined;
       },
       setAside: async (id) => (await change(() => moveToQuarantine(safekeeper, timelineOf(id))), 'quarantine'),

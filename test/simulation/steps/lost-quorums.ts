@@ -1,6 +1,7 @@
 import { annotations } from '../../../src/api/names.ts';
 import { ROUND_S, STORE_S } from '../checks/record.ts';
 import { rescueOf } from '../checks/truth.ts';
+import { prefixOf } from '../neon/log.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Actions, Target } from './action.ts';
@@ -14,6 +15,26 @@ export const LOST_QUORUM_ACTIONS = {
   loseQuorum(world, { pick }) {
     for (const timeline of world.neon.liveTimelines) timeline.compute = undefined;
     return `the computes stop, and ${wipeMajority(world, pick)}`;
+  },
+
+  /** After its last commit and the pageserver's upload, Postgres logs a record that changes no data, such as a logical message. */
+  async goIdle(world, { timeline }) {
+    const { neon, pageserver } = world;
+    const { compute } = timeline;
+    if (pageserver?.isDown !== false || compute === undefined) return;
+    compute.uncommittedMax = 0;
+    await world.pass(10);
+    timeline.compute = undefined;
+    const log = prefixOf(timeline.acknowledged, timeline.acknowledged.end + 1);
+    const replicas = timeline.members
+      .filter(neon.isReachable)
+      .flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
+    const level = replicas.filter((each) => each.log.history === log.history && each.log.end === log.end - 1);
+    if (2 * level.length <= timeline.members.length) return `the compute of ${timeline.name} stops`;
+    pageserver.upload();
+    for (const replica of level) Object.assign(replica, { log, commit: log.end });
+    Object.assign(timeline, { emptyRecord: log, furthestCommit: Math.max(timeline.furthestCommit, log.end) });
+    return `${timeline.name} goes idle, and its last record has no data`;
   },
 
   async deleteLostObject(world, { pick }) {
