@@ -10,6 +10,7 @@ import { ONE_NODE_HISTORIES } from './one-node.ts';
 import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
 import { ROLLBACK_HISTORIES } from './rollbacks.ts';
+import { SHARD_HISTORIES } from './shards.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 import { STUCK_PAGESERVER_HISTORIES } from './stuck-pageserver.ts';
 
@@ -453,6 +454,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...LOAD_HISTORIES,
   ...RESCUE_HISTORIES,
   ...REMOTE_WAL_HISTORIES,
+  ...SHARD_HISTORIES,
   ...ONE_NODE_HISTORIES,
   ...ROLLBACK_HISTORIES,
   ...LAST_COPY_HISTORIES,

@@ -100,6 +100,21 @@ export class Neon {
     await set(null);
   }
 
+  /** Only the second shard uploads, as it does when it has got more data than the first. */
+  async uploadSecondShard(): Promise<void> {
+    const url = `${PAGESERVER_URL}/v1/tenant/${this.shards[1]}`;
+    const location = await ask(`${PAGESERVER_URL}/v1/location_config/${this.shards[1]}`);
+    const set = (settings: object) =>
+      until('the setting', () =>
+        ask(`${url}/location_config`, 'PUT', { ...location, tenant_conf: { ...location.tenant_conf, ...settings } }),
+      );
+    const read = async (field: string) => parseLsn((await ask(`${url}/timeline`))[0][field])!;
+    const goal = await read('last_record_lsn');
+    await set({ checkpoint_timeout: '1s' });
+    await until('the upload', async () => (await read('remote_consistent_lsn')) >= goal);
+    await set({});
+  }
+
   /** Of each timeline on each shard. */
   async positions() {
     const list = (shard: string) => until('the timelines', () => ask(`${PAGESERVER_URL}/v1/tenant/${shard}/timeline`));

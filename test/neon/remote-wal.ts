@@ -26,6 +26,10 @@ function partialSegments({ neon }: Site, { timeline }: Branch): string[] {
 
 async function commitAndUpload(site: Site, branch: Branch): Promise<void> {
   await branch.commits(30);
+  await stopAndUpload(site, branch);
+}
+
+async function stopAndUpload(site: Site, branch: Branch): Promise<void> {
   branch.isWriting = false;
   await sleep(1);
   const end = parseLsn((await branch.replica(1)).flush_lsn)!;
@@ -124,6 +128,7 @@ async function leaveLaggingSurvivor(site: Site): Promise<void> {
   await main.commits(20);
   main.isWriting = false;
   await sleep(1);
+  if (neon.shards.length > 1) await main.untilIngested().then(() => neon.uploadSecondShard());
   for (const _ of [1, 2]) await main.sql(A_SEGMENT_OF_WAL);
   const end = parseLsn(await main.sql('select pg_current_wal_flush_lsn()'))!;
   await until('the uploads', async () => end - parseLsn((await main.replica(1)).backup_lsn)! < SEGMENT_BYTES);
@@ -134,8 +139,43 @@ async function leaveLaggingSurvivor(site: Site): Promise<void> {
   await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
   const plan = await untilPlanned(site, main);
   say(JSON.stringify(plan));
-  site.check(parseLsn(plan.pageserverLsn)! < parseLsn((await main.replica(3)).flush_lsn)!, 'the survivor is not ahead');
+  const survivorLsn = parseLsn((await main.replica(3)).flush_lsn)!;
+  const [first, second] = (await neon.positions()).map((each) => parseLsn(each.last_record_lsn)! < survivorLsn);
+  site.check(first && !second, 'the survivor is not ahead of the first shard alone');
   await kubernetes.command('rescue', '--yes', '--timeout=5m');
+}
+
+async function uploadSoon(site: Site): Promise<void> {
+  for (const safekeeper of IDS.map((id) => site.safekeeper(id))) {
+    safekeeper.flags = ['--partial-backup-timeout=3s'];
+    await safekeeper.stop();
+    await safekeeper.start();
+  }
+}
+
+/** Only the pageserver shows the rollback, so the safekeepers start, and upload their shorter partial segments. */
+async function rollBackBesideUploads(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  await uploadSoon(site);
+  await site.untilWhole();
+  await kubernetes.killOperator();
+  await main.commits(20);
+  const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+  await main.commits(20);
+  await upload(site, main, 'AtRest');
+  await commitAndUpload(site, main);
+  await Promise.all([main.kill(), neon.killPageserver(), ...IDS.map((id) => site.safekeeper(id).stop())]);
+  const before = partialSegments(site, main);
+  for (const [at, id] of IDS.entries()) await site.safekeeper(id).replaceDisk(snapshots[at]);
+  await kubernetes.restartOperator();
+  await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  const later = () => partialSegments(site, main).filter((name) => !before.includes(name));
+  await until('the shorter uploads', () => IDS.every((id) => later().some((name) => name.includes(`_sk${id}.`))));
+  await neon.startPageserver();
+  await untilPlanned(site, main);
+  await kubernetes.command('rescue', '--yes');
 }
 
 const FOREIGN_SEGMENT = { isRescue: true, needsOperator: true, play: leaveForeignSegment };
@@ -151,6 +191,41 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
     isRescue: true,
     needsOperator: true,
     play: leaveLaggingSurvivor,
+  },
+
+  'rescue: the survivor ends between two shards, and remote storage is ahead of both': {
+    isRescue: true,
+    needsOperator: true,
+    isHosted: true,
+    play: leaveLaggingSurvivor,
+  },
+
+  'rescue: all volumes go back, and upload partial segments beside their longer ones': {
+    isRescue: true,
+    needsOperator: true,
+    play: rollBackBesideUploads,
+  },
+
+  'rescue: the node of an idle database reboots, and remote storage has only a record without data': {
+    isRescue: true,
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      await uploadSoon(site);
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilIngested();
+      await neon.upload();
+      await main.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
+      await main.untilIngested();
+      await main.kill();
+      await stopAndUpload(site, main);
+      await reboot(site);
+      await untilPlanned(site, main);
+      await site.kubernetes!.command('rescue', '--yes', '--timeout=4m');
+      await neon.killPageserver();
+      await neon.startPageserver();
+    },
   },
 
   'rescue: remote WAL ends within a long record, whose segments then lie beside a newer partial one': {
@@ -178,11 +253,7 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
     needsOperator: true,
     async play(site) {
       const { main } = site;
-      for (const safekeeper of IDS.map((id) => site.safekeeper(id))) {
-        safekeeper.flags = ['--partial-backup-timeout=3s'];
-        await safekeeper.stop();
-        await safekeeper.start();
-      }
+      await uploadSoon(site);
       const long = await site.branch('long');
       await long.start();
       await long.commits();

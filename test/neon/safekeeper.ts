@@ -23,7 +23,7 @@ interface InitContainer {
   readonly env: ReadonlyArray<{ readonly name: string; readonly value?: string }>;
 }
 
-/** Brings a pod's projected volume up to date: its roster, and the keys of those of its ConfigMaps that exist. */
+/** Brings a pod's projected volume up to date: its roster, its Secrets, and the keys of those of its ConfigMaps that exist. */
 async function project(kubernetes: Kubernetes, { metadata, spec }, directory: string): Promise<void> {
   const sources = spec.volumes.flatMap(({ projected }) => projected?.sources ?? []);
   const { items } = await until('the ConfigMaps', () => kubernetes.call('/api/v1/namespaces/default/configmaps'));
@@ -33,6 +33,12 @@ async function project(kubernetes: Kubernetes, { metadata, spec }, directory: st
       .flatMap(({ binaryData = {} }) => Object.entries(binaryData))
       .map(([key, value]) => [key, Buffer.from(value, 'base64')]),
   ).set('roster', Buffer.from(metadata.annotations?.[podMarks.roster] ?? ''));
+  for (const secret of sources.flatMap((each) => each.secret ?? [])) {
+    const { data } = await until('a Secret', () =>
+      kubernetes.call(`/api/v1/namespaces/default/secrets/${secret.name}`),
+    );
+    for (const { key, path } of secret.items) files.set(path, Buffer.from(data[key], 'base64'));
+  }
   mkdirSync(directory, { recursive: true });
   for (const [name, bytes] of files) {
     writeFileSync(`${directory}.new`, bytes);
@@ -171,7 +177,6 @@ export class Safekeeper {
     const path = `${PODS}/${name}`;
     const setStatus = (status: object) => kubernetes?.call(`${path}/status`, 'PATCH', { status });
     const volume = join(DIRECTORY, `projected-${this.id}`);
-    const roster = join(volume, 'roster');
     let isInitialized = false;
     const readPod = async () => {
       const pod = await kubernetes?.call(path);
@@ -197,7 +202,7 @@ export class Safekeeper {
     await setStatus({ phase: 'Pending', podIP: addressOf(this.id), ...initStatus({ running: {} }) });
     await readPod();
     const message = join(DIRECTORY, `termination-log-${this.id}`);
-    if (init === undefined || (await follow(this.startContainer(init, roster, message)))) {
+    if (init === undefined || (await follow(this.startContainer(init, volume, message)))) {
       isInitialized = true;
       const terminated = init && {
         exitCode: 0,
@@ -223,9 +228,9 @@ export class Safekeeper {
   }
 
   /** With the injected arguments, but for its mount and its address: all pods share one interface. */
-  private startContainer({ args, env: variables }: InitContainer, roster: string, message: string): ChildProcess {
+  private startContainer({ args, env: variables }: InitContainer, volume: string, message: string): ChildProcess {
     const own = args.map((each) =>
-      each.replace(/^--roster=.*/, `--roster=${roster}`).replace('0.0.0.0', addressOf(this.id)),
+      each.replace('=/run/safekeeper-operator/', `=${volume}/`).replace('0.0.0.0', addressOf(this.id)),
     );
     const env = {
       ...Object.fromEntries(variables.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]]))),
