@@ -126,7 +126,7 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards are at different positions, only a running compute can bring them to the same position. So create one seed,
-  // and wait to see whether a compute asks that seed for a vote.
+  // and wait to see whether a compute connects to that seed. A new compute does not count, because it sends no system id yet.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (

@@ -260,37 +260,14 @@ function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefine
  * The term of a running compute that was elected before the seeds were created; undefined if no such compute has connected. The sign of
  * such a compute is a seed that has voted for the compute, but has received neither WAL nor a new term history.
  */
-export function findCompute(input: RescueInput, rescue: PageserverRescue): Term | undefined {
-  const { lsn } = rescue;
-  const statuses = answersOf(input.observation).map(({ status }) => status);
-  const hasVoted = ({ term, lastLogTerm }: ReplicaStatus) =>
-    term > (needsVote(input, rescue) ? lastLogTerm : INITIAL_TERM);
+export function findCompute({ observation }: RescueInput, { lsn }: PageserverRescue): Term | undefined {
+  const statuses = answersOf(observation).map(({ status }) => status);
   const met = statuses.filter(
-    (status) => status.hasMetCompute === true && hasVoted(status) && isSeed(status, { lsn, relayUntilLsn: undefined }),
+    (status) =>
+      status.hasMetCompute === true && status.term > INITIAL_TERM && isSeed(status, { lsn, relayUntilLsn: undefined }),
   );
   if (met.length === 0 || statuses.some((status) => hasGoneOn(status, { lsn }))) return undefined;
   return met.map(({ term }) => term).reduce(maxTerm);
-}
-
-/**
- * Whether a connected compute has to prove that it is from before the loss, by raising the first seed's term. A new compute cannot do
- * that, because it asks for votes only once a majority has responded. The proof is needed while the shards are at different positions:
- * a second seed would let a new compute start, and give one shard other WAL than the others already have.
- *
- * In pods without `restore`, the old compute shows itself on the replicas that it creates (`hasCompute`). It could not give this proof,
- * because the seed's temporary generation restarts its walproposer.
- */
-function needsVote(input: RescueInput, { phase, compute, hasCompute }: PageserverRescue): boolean {
-  const { pageserver, managed } = input;
-  const areApart = pageserver.kind === 'Position' && pageserver.lowestLsn !== pageserver.highestLsn;
-  const hasShown = compute === 'Found' || (hasCompute && managed.length === 0);
-  return areApart && !hasShown && !mayElect(input) && phase !== 'Resuming' && phase !== 'Done';
-}
-
-/** Whether a majority of the members has replicas of any kind, so that a new compute asks them for votes. */
-function mayElect({ observation, members }: RescueInput): boolean {
-  const holders = answersOf(observation).map(({ id }) => id);
-  return areMajority(holders, members.sets);
 }
 
 /**
@@ -312,15 +289,13 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
  */
 export function nameWriter(
   input: RescueInput,
-  rescue: PageserverRescue,
+  { lsn, term }: PageserverRescue,
   id: SafekeeperId,
   status: ReplicaStatus,
 ): RescueStep | undefined {
-  // A seed that already has the compute's term would not show that compute's request for a vote.
-  const [term, vote] = needsVote(input, rescue)
-    ? [INITIAL_TERM, INITIAL_TERM]
-    : [rescue.term, maxTerm(rescue.term, status.term)];
   if (status.lastLogTerm === term) return undefined;
-  if (mayElect(input) && !hasWaited(input, id, COMPUTE_RECONNECT_MS)) return { kind: 'Wait', on: 'Compute' };
-  return { kind: 'SetTermHistory', id, lsn: rescue.lsn, writer: term, vote };
+  const holders = answersOf(input.observation).map((each) => each.id);
+  if (areMajority(holders, input.members.sets) && !hasWaited(input, id, COMPUTE_RECONNECT_MS))
+    return { kind: 'Wait', on: 'Compute' };
+  return { kind: 'SetTermHistory', id, lsn, writer: term, vote: maxTerm(term, status.term) };
 }

@@ -152,19 +152,16 @@ describe('a compute in a term that the operator has never seen', () => {
   });
 });
 
-test('shards that differ get seeds only for a compute that raises the term of the first seed', () => {
+test('shards that differ get seeds only for a running compute', () => {
   const pageserver = position(1_000n, { highestLsn: 1_100n });
-  const step = (writer: number, term: bigint, compute?: string) =>
+  const step = (compute?: string) =>
     stepAt(
-      { 1: changed(written(1_000, [writer, 1_000]), { term, hasMetCompute: true }), 2: LOST, 3: LOST },
+      { 1: written(1_000, [3, 1_000]), 2: LOST, 3: LOST },
       { phase: 'Seeding', term: 3n, compute },
       { pageserver },
     );
-  expect(step(3, 3n)).toMatchObject({ kind: 'SetTermHistory', writer: 0n, vote: 0n });
-  expect(step(0, 0n)).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
-  expect(step(0, 3n)).toMatchObject({ rescue: { compute: 'Found', term: 3n } });
-  expect(step(0, 3n, 'Found')).toMatchObject({ kind: 'SetTermHistory', writer: 3n, vote: 3n });
-  expect(step(3, 3n, 'Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
+  expect(step()).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
+  expect(step('Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
 });
 
 test('the relay stays while one shard has read less of it than another', () => {

@@ -97,7 +97,8 @@ export class Compute {
       safekeeper.disk.set(timeline, { ...emptyReplica(), createdAtMs: neon.time.wallMs });
     const replica = safekeeper.replica(timeline);
     if (replica === undefined) return;
-    delete replica.isUnmet;
+    // A new compute sends its system id only after its first election, `--sync-safekeepers`. Only the rule for shards relies on that.
+    if (this.elections > 0 || !neon.pageserver?.isSharded) delete replica.isUnmet;
     if (usesGenerations && allOf(membership).includes(id)) adopt(replica, membership);
     this.connections.set(id, { process: safekeeper.process!, replica, status: 'Voting' });
   }
@@ -119,6 +120,7 @@ export class Compute {
       replica.term = term;
     }
     this.elections++;
+    for (const { replica } of this.connections.values()) delete replica.isUnmet;
     const horizon = Math.max(...replicas.map((replica) => replica.horizon));
     this.leader = { term, membership, log, horizon, acks: new Map() };
   }
