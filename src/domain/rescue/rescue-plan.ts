@@ -286,7 +286,10 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
-  return [recordedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
+  // WAL that only some shards have is lost too, unless the others still get it.
+  const isUneven = pageserver.kind === 'Position' && pageserver.lowestLsn < pageserver.highestLsn;
+  const aheadLsn = isUneven ? pageserver.highestLsn : INVALID_LSN;
+  return [recordedLsn, committedLsn, lost, aheadLsn, ...branchPoints].reduce(maxLsn, ofReplicas);
 }
 
 /**

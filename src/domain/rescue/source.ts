@@ -56,7 +56,8 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const best = bestReplica(input, intact, foreignTerm);
   const lowestLsn = pageserver.kind === 'Position' ? pageserver.lowestLsn : INVALID_LSN;
   const none = { survivor: undefined, source: undefined, lsn: lowestLsn, tailBytes: 0n };
-  if (best === undefined) return { ...none, ...damagedSource(input, foreignTerm) };
+  if (best === undefined)
+    return { ...none, ...sourceBetweenShards(input, intact, foreignTerm), ...damagedSource(input, foreignTerm) };
   const endLsn = soundEnd(baseline, best);
   const tailBytes = minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, endLsn);
   const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
@@ -82,6 +83,16 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
   return endLsn < best.flushLsn || (maySeed && areSeedsBetter) ? fed : copy;
+}
+
+/** A replica that ends before the furthest shard cannot be copied. But it may have WAL that the slowest shard lacks. */
+function sourceBetweenShards(input: SourceInput, intact: readonly Replica[], foreignTerm: Term | undefined) {
+  const { pageserver, baseline } = input;
+  if (pageserver.kind !== 'Position') return undefined;
+  const { lowestLsn, highestLsn } = pageserver;
+  const best = bestReplica({ ...input, pageserver: { ...pageserver, highestLsn: lowestLsn } }, intact, foreignTerm);
+  const lsn = best === undefined ? lowestLsn : soundEnd(baseline, best);
+  return lowestLsn < lsn && lsn < highestLsn ? { source: best?.id, lsn } : undefined;
 }
 
 /**

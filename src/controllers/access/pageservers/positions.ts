@@ -193,7 +193,8 @@ export class Positions {
 
   noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
     const known = this.knownAt(timeline, lsn);
-    if (known !== undefined) known.fit ??= 'Checked';
+    // The check says nothing about a shard that is further ahead.
+    if (known?.highestLsn === lsn) known.fit ??= 'Checked';
   }
 
   private knownAt({ tenantId, timelineId }: TenantTimelineId, lsn: Lsn): Known | undefined {
