@@ -12,6 +12,7 @@ import type { Finding } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
+import { ShardChecks } from './shards.ts';
 import { Lately } from './spell.ts';
 import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
@@ -42,6 +43,7 @@ export class RescueChecks {
   private readonly shown = new Map<Timeline, RescueEntry>();
   private readonly decided = new Map<Timeline, Decided>();
   private readonly corrupted = new Set<Timeline>();
+  private readonly shards: ShardChecks;
   private readonly failures: Finding[] = [];
   private readonly lately: Lately;
   private faultAtMs = -Infinity;
@@ -50,6 +52,7 @@ export class RescueChecks {
     this.world = world;
     this.pageserver = pageserver;
     this.knowledge = knowledge;
+    this.shards = new ShardChecks(world, pageserver, knowledge);
     this.lately = new Lately(world.time);
     world.kubernetes.observers.add(({ plural }) => {
       if (plural === 'safekeepertimelines')
@@ -74,14 +77,7 @@ export class RescueChecks {
         };
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
-      const [, advised] =
-        (pageserver.isSharded && /ancestor_start_lsn":"(.*?)"/.exec(resources.describe(timeline))) || [];
-      const isMixed = advised !== undefined && !pageserver.doShardsAgree(timeline, parsePosition(advised));
-      if (knowledge.watched(`${name} would get a mixed branch`, isMixed) > SCAN_S)
-        yield {
-          kind: 'the shards of an advised branch have different histories',
-          detail: resources.describe(timeline),
-        };
+      yield* this.shards.check(timeline);
       const isDead = pageserver.cannotServe(timeline);
       // Without an object only the cluster's message counts it.
       const isRetired = resources.objectOf(timeline)

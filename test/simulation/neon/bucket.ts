@@ -69,6 +69,8 @@ export class Bucket implements Pick<RemoteStorage, 'description' | 'list' | 'rea
   private upload(timeline: Timeline, id: number, replica: Replica): void {
     const { log, commit, start = 0, uploaded } = replica;
     if (log.end <= start || lastTermOf(log) === 0 || replica.damage || replica.isCorrupt) return;
+    // That segment has only its header. The simulated pageserver could not read the record that ends just before it.
+    if (segmentOf(log.end - 1) < segmentOf(log.end)) return;
     const [segment, owner] = [segmentOf(log.end), `sk${id}.partial`];
     const name = [nameOf(segment), lastTermOf(log), hex(bytesAt(log.end), 16), hex(bytesAt(commit), 16), owner].join(
       '_',

@@ -1,0 +1,57 @@
+import type { Pageserver } from '../neon/pageserver.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import { parsePosition } from '../neon/wire.ts';
+import type { World } from '../world.ts';
+import type { Finding } from './findings.ts';
+import { type Knowledge, SCAN_S } from './knowledge.ts';
+import { ROUND_S } from './record.ts';
+import { rescueOf } from './truth.ts';
+
+/** Neither a rescue nor an advised branch may leave a database whose shards have different histories. */
+export class ShardChecks {
+  private readonly world: World;
+  private readonly pageserver: Pageserver;
+  private readonly knowledge: Knowledge;
+  /** Timelines in which a running operator could have seen that a shard has another history than a replica. */
+  private readonly shownForks = new Set<Timeline>();
+
+  constructor(world: World, pageserver: Pageserver, knowledge: Knowledge) {
+    this.world = world;
+    this.pageserver = pageserver;
+    this.knowledge = knowledge;
+  }
+
+  *check(timeline: Timeline): Generator<Finding> {
+    const { world, pageserver, knowledge } = this;
+    if (!pageserver.isSharded) return;
+    const { name, hasEverForked } = timeline;
+    const { phase, command = '' } = rescueOf(world, timeline) ?? {};
+    const detail = world.resources.describe(timeline);
+    if (knowledge.watched(`${name} contradicts a shard`, this.contradictsShard(timeline)) > ROUND_S)
+      this.shownForks.add(timeline);
+
+    const lowest = Math.min(...pageserver.shardsOf(timeline).map(({ memory }) => memory));
+    if (phase === 'Resuming' && !pageserver.doShardsAgree(timeline, lowest))
+      yield {
+        kind: 'a rescue gives the shards different histories',
+        detail,
+        assuming: { 'No vote without history': !hasEverForked },
+      };
+
+    const [, advised] = /ancestor_start_lsn":"(.*?)"/.exec(command + detail) ?? [];
+    const isMixed = advised !== undefined && !pageserver.doShardsAgree(timeline, parsePosition(advised));
+    const assuming = { 'A rollback shows': !hasEverForked || this.shownForks.has(timeline) };
+    if (knowledge.watched(`${name} would get a mixed branch`, isMixed) > SCAN_S)
+      yield { kind: 'the shards of an advised branch have different histories', detail, assuming };
+  }
+
+  private contradictsShard(timeline: Timeline): boolean {
+    const [{ neon }, { pageserver }] = [this.world, this];
+    const replicas = timeline.members
+      .filter(neon.isReachable)
+      .flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
+    return pageserver
+      .shardsOf(timeline)
+      .some((shard) => replicas.some((each) => pageserver.contradicts(timeline, each, shard)));
+  }
+}
