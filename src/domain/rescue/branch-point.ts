@@ -10,6 +10,7 @@ import type { Rescue } from './rescue.ts';
  * The LSN at which a database goes on in a new branch if its timeline cannot be rescued. It is the lowest position of any shard, unless
  * the shards may have read different WAL before that position. They may have if they are at different positions, and:
  * - the timeline has two histories, and the slowest shard is not known to follow either. The branch then begins where they diverge.
+ * - one history has replaced another, and the slowest shard has not passed the old one's end, so that a shard may still have the old one.
  * - a shard that was ahead of the seeds has not followed the compute on the seeds. The branch then begins where the seeds do.
  */
 export function branchPointOf(
@@ -19,8 +20,10 @@ export function branchPointOf(
 ): Lsn {
   if (lowestLsn === highestLsn) return lowestLsn;
   const forkLsn = unprovenForkOf(baseline) ?? lowestLsn;
+  const span = baseline?.replacedSpan;
+  const replacedLsn = span !== undefined && lowestLsn <= span.untilLsn ? span.fromLsn : lowestLsn;
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
-  return [forkLsn, isLeftBehind ? rescue.lsn : lowestLsn].reduce(minLsn, lowestLsn);
+  return [forkLsn, replacedLsn, isLeftBehind ? rescue.lsn : lowestLsn].reduce(minLsn, lowestLsn);
 }
 
 /** Whether a person has created the branch that the status advises. */

@@ -17,6 +17,7 @@ test('a branch has all WAL that the shards share', () => {
 test('a branch begins before WAL in which the shards may differ', () => {
   const resuming = (pageserverLsn: bigint) => ({ phase: 'Resuming', lsn: 1_000n, pageserverLsn });
   expect(branchPointOf(APART, CONFLICT)).toBe(500n);
+  expect(branchPointOf(APART, { ...BASELINE, replacedSpan: { fromLsn: 400n, untilLsn: 2_500n } })).toBe(400n);
   expect(branchPointOf(APART, proposeHistory(CONFLICT, [], APART))).toBe(500n);
   expect(branchPointOf(APART, BASELINE, resuming(2_000n))).toBe(1_000n);
   expect(branchPointOf(APART, BASELINE, resuming(1_500n))).toBe(2_000n);

@@ -31,11 +31,13 @@ export class ShardChecks {
       this.shownForks.add(timeline);
 
     const lowest = Math.min(...pageserver.shardsOf(timeline).map(({ memory }) => memory));
+    // Without seals and generations, a new compute creates empty replicas, which elect it with or without a rescue.
+    const mayCreateVoters = !world.setup.isProtected && world.setup.generations !== 'Everywhere';
     if (phase === 'Resuming' && !pageserver.doShardsAgree(timeline, lowest))
       yield {
         kind: 'a rescue gives the shards different histories',
         detail,
-        assuming: { 'No vote without history': !hasEverForked },
+        assuming: { 'No vote without history': !hasEverForked && !mayCreateVoters },
       };
 
     const [, advised] = /ancestor_start_lsn":"(.*?)"/.exec(command + detail) ?? [];
