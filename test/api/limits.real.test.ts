@@ -125,10 +125,12 @@ function membersOf(n: number, count: number): bigint[] {
 }
 
 /** A cluster in which every timeline lacks replicas, and every safekeeper has all the decisions that it can have. */
-function troubledCluster(safekeeperCount: number, memberCount: number) {
+async function troubledCluster(safekeeperCount: number, memberCount: number) {
   const table = newTable();
   const loss = { sinceMs: 0, since: NOW, reportedSinceMs: 0 };
   for (const n of range(bounds.recordCountMax)) {
+    // On a busy machine this outlasts idle connections. Their end has to be noticed before the next request.
+    await new Promise(setImmediate);
     const members = membersOf(n % bounds.recordGroupCountMax, memberCount);
     commitTo(table, n, { members }).learn({ losses: new Map(members.slice(1).map((id) => [id, loss])) as never });
   }
@@ -184,7 +186,7 @@ test.each([
 ])(
   'status and roster of %i safekeepers fit, with %i members for each timeline',
   async (safekeeperCount, memberCount) => {
-    const [api, view] = [await newNamespace(), troubledCluster(safekeeperCount, memberCount)];
+    const [api, view] = [await newNamespace(), await troubledCluster(safekeeperCount, memberCount)];
     await expectStatusStored(api, 'safekeeperclusters', clusterObject({}, 'c'.repeat(63)), view.status);
     expect(view.status.protection.timelines.groups.flatMap(({ names }) => names)).toHaveLength(NAMED_TIMELINES_MAX);
     expect(view.identities.every(({ acceptedLosses }) => acceptedLosses !== undefined)).toBe(true);
