@@ -14,6 +14,8 @@ export const PAUSE_AFTER_FAILURE_MS = 2_000;
 /** It holds the requests for one tenant back to ten a second. */
 const REQUESTS_MAX = 8;
 const TENANTS_MAX = 256;
+/** All tenants of a dead pageserver have to fit. One that is forgotten begins its wait again. */
+const SILENT_TENANTS_MAX = 100_000;
 /** Then the safekeepers that the storage controller names are enough to go on. */
 const PAGESERVER_TIMEOUT_MS = 5 * 60_000;
 const BRIEF_MS = 2_000;
@@ -54,7 +56,10 @@ export class ControllerCache {
   private readonly permits = new Semaphore(REQUESTS_MAX);
   private readonly tenants = new LRUCache<TenantId, TenantReading>({ max: TENANTS_MAX });
   /** Tenants whose pageservers are unreachable. */
-  private readonly silences = new LRUCache<TenantId, Silence>({ max: TENANTS_MAX });
+  private readonly silences = new LRUCache<TenantId, Silence>({
+    maxSize: SILENT_TENANTS_MAX,
+    sizeCalculation: () => 1,
+  });
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ControllerCacheOptions) {

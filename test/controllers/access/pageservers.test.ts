@@ -260,3 +260,36 @@ test('a shard that takes no WAL is stuck, though the other one goes on', async (
   await positions.run();
   expect([...positions.stuck()]).toEqual([ID]);
 });
+
+test('the tenants of a dead pageserver hold up neither a sweep nor a read of another tenant', async () => {
+  const [clock, closing] = [new FakeClock(), new AbortController()];
+  const lost = Array.from({ length: 20 }, (_, n) => parseTypedTimeline(`${n}`.padStart(32, 'd'), TIMELINE)!);
+  let isDead = false;
+  const request = async ({ url }) => {
+    const { hostname, pathname } = new URL(url);
+    if (hostname === 'dying' && isDead) {
+      await clock.sleep(30_000, closing.signal);
+      throw new Failure('DeadlineExceeded', 'it took too long');
+    }
+    isDead ||= hostname === 'dying';
+    if (pathname.endsWith('_offloaded')) return { status: 404, text: '' };
+    const shards = hostname === 'dying' ? lost.map(({ tenantId }) => ({ ...shard(), id: tenantId })) : [shard()];
+    return { status: 200, headers: {}, text: JSON.stringify(pathname.endsWith('/timeline') ? [info('0/30')] : shards) };
+  };
+  const findUrls = async () => ['http://dying', 'http://sound'];
+  const positions = new Positions({
+    onFound: () => {},
+    directory: new ShardDirectory({ http: { request }, findUrls, clock }),
+    tenants: () => [...lost, ID].map(({ tenantId }) => tenantId),
+    onMoved: () => undefined,
+    clock,
+    closed: closing.signal,
+  });
+  using _end = { [Symbol.dispose]: () => closing.abort() };
+  void positions.run();
+  for (let second = 0; second < 100; second++) await clock.advance(1_000);
+  expect.soft(positions.ingested(ID)?.lowestLsn).toBe(0x30n);
+  for (const each of [...lost, ID]) positions.read(each);
+  for (let second = 0; second < 2; second++) await clock.advance(1_000);
+  expect(positions.read(ID)?.ageMs).toBeLessThanOrEqual(2_000);
+});

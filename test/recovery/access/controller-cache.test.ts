@@ -113,6 +113,21 @@ describe('a storage controller without lists', () => {
     expect(await world.of(FIRST)).toBe('NoAnswer');
   });
 
+  test('is enough after five minutes for each of hundreds of tenants', async () => {
+    await using world = await rig();
+    const all = Array.from({ length: 300 }, (_, n) => ({
+      ...timeline(FIRST),
+      tenantId: parseTenantId(`${n}`.padStart(32, 'b'))!,
+    }));
+    for (const each of all) {
+      world.controller.add(each.tenantId, FIRST, MANAGED);
+      world.controller.withoutPageserver.add(each.tenantId);
+      expect(await world.about(each)).toBe('NoAnswer');
+    }
+    await world.clock.advance(5 * 60_000);
+    expect(await world.about(all[0]!)).toMatchObject({ generation: 3 });
+  });
+
   test('answers about other tenants while a pageserver is away', async () => {
     await using world = await rig();
     const other = { ...timeline('3'.repeat(32)), tenantId: parseTenantId('b'.repeat(32))! };

@@ -236,6 +236,8 @@ export class Positions {
       if (closed.aborted) return;
       const startedMs = clock.monotonicMs();
       await this.readTenant(tenant);
+      // If the pageserver has died, find that out once, instead of waiting for it again with each of its tenants.
+      if (clock.monotonicMs() - startedMs >= RECENT_MS) await directory.refresh(closed);
       owedMs += (clock.monotonicMs() - startedMs) * (1 / SWEEP_SHARE_MAX - 1);
       if (owedMs < TICK_MS) continue;
       await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
@@ -277,10 +279,10 @@ export class Positions {
     if (isUnderWay) return;
     const { directory, closed } = this.options;
     const readNow = async () => {
-      using _permit = await this.permits.acquire(closed);
       const last = this.tenants.get(tenantId);
-      // List the pageservers' shards again, because the tenant may have moved.
+      // List the pageservers' shards again, because the tenant may have moved. That waits for a dead pageserver, so it takes no permit.
       if (last === undefined || last.problem !== undefined) await directory.refresh(closed);
+      using _permit = await this.permits.acquire(closed);
       await this.readTenant(tenantId);
     };
     const end = () => {
