@@ -58,6 +58,19 @@ test('an absent member has to be given up by the command that the refusal prints
   expect(resultsOf(await rescue(cluster, '--yes', '--gone', '3'))).toEqual(['Rescued', 'Rescued', 'Rescued']);
 });
 
+test('beside a safekeeper that is gone, the command waits for the objects that are not written yet', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.change((world) => world.deletePod(world.neon.safekeeper(3)));
+  await cluster.change(({ neon }) => (neon.timelines[0]!.compute = undefined));
+  await cluster.loseDisks(2);
+  await cluster.pass(90);
+  const { kubernetes, time } = cluster.world;
+  const [list, untilMs] = [kubernetes.list.bind(kubernetes), time.nowMs + 10_000];
+  kubernetes.list = (plural) => list(plural).slice(Number(plural === TIMELINE_RESOURCE.plural && time.nowMs < untilMs));
+  expect(resultsOf(await rescue(cluster, '--dry-run', '--gone', '3'))).toEqual(['Ready', 'Ready', 'Ready']);
+});
+
 test('a plan from before the return of a safekeeper is not shown', async () => {
   await using hour = await beforeWorstHour();
   const { cluster } = hour;

@@ -25,8 +25,6 @@ import { readCommand } from '../../api/command.ts';
 import { forReader } from '../../status/model/commands.ts';
 
 export interface RescueOptions extends Choice {
-  /** Safekeepers that the person has given up. */
-  readonly gone: readonly number[];
   readonly deleteOutdated: boolean;
   /** `Cancel` ends rescues that are under way, or could begin without another word. `Retire` gives up timelines that cannot go on. */
   readonly order: 'Begin' | 'Cancel' | 'Retire';

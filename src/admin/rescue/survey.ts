@@ -18,6 +18,8 @@ export interface Choice {
   /** Timelines, and clusters with all their timelines. */
   readonly targets: readonly Target[];
   readonly selector: string | undefined;
+  /** Safekeepers that the person has given up. */
+  readonly gone: readonly number[];
 }
 
 /** Something that a person has to do first. */
@@ -45,7 +47,7 @@ const LISTING_SHARE_MAX = 1 / 6;
 const UNPROVEN_SHOWN_MAX = 10;
 
 /** Waits a while for plans that the operator is about to make. One that does not wait also finds decisions without a plan. */
-export async function survey(session: Session, { targets, selector }: Choice, waits: boolean): Promise<Survey> {
+export async function survey(session: Session, { targets, selector, gone }: Choice, waits: boolean): Promise<Survey> {
   const { clock, console } = session;
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
   const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
@@ -70,7 +72,9 @@ export async function survey(session: Session, { targets, selector }: Choice, wa
     const clusters = all.filter(
       ({ metadata: { name } }) => named.length === 0 || isNamed('cluster', name) || isOfNamed(name),
     );
-    const unlisted = isWhole ? clusters.reduce((sum, cluster) => sum + lostCountOf(cluster), 0) - listed.length : 0;
+    const unlisted = isWhole
+      ? clusters.reduce((sum, cluster) => sum + lostCountOf(cluster, gone), 0) - listed.length
+      : 0;
     const count = listed.filter((each) => !hasPlan(each) || isOutdated(each)).length + Math.max(0, unlisted);
     if (count > 0 && count < fewest.count) fewest = { count, atMs: clock.monotonicMs() };
     const timelines = listed.filter(isConcerned);
@@ -185,9 +189,9 @@ function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: Safekeep
     );
 }
 
-/** Timelines without a majority although all safekeepers respond. Of many, the cluster knows that before their objects do. */
-function lostCountOf({ spec, status }: SafekeeperCluster): number {
-  const isAllUp = status?.safekeepers?.every(({ reachable }) => reachable) === true;
+/** Timelines without a majority although all safekeepers respond or are `gone`. Of many, the cluster knows that before their objects do. */
+function lostCountOf({ spec, status }: SafekeeperCluster, gone: readonly number[]): number {
+  const isAllUp = status?.safekeepers?.every(({ id, reachable }) => reachable || gone.includes(id)) === true;
   return isAllUp && spec.inventory?.timelines !== 'None' ? (status.timelines?.unavailable ?? 0) : 0;
 }
 
