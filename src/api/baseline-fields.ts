@@ -52,6 +52,7 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   conflict: { codec: SIDES, entry: 'conflict', packed: 'f', write: 'AtOnce' },
   fingerprint: { codec: FINGERPRINT, entry: 'fingerprint', packed: 'p', write: 'Later' },
   replacedSpan: { codec: SPAN, entry: 'replacedSpan', packed: 's', write: 'AtOnce' },
+  oldHorizonLsn: { codec: LSN, entry: 'oldHorizonLsn', packed: 'h', write: 'AtOnce' },
 };
 
 /** In the order of a packed line. */

@@ -143,6 +143,12 @@ const baselineSchema = z.object({
         "stores it while members are unreachable, and removes it once a replica's WAL reaches it.",
     )
     .optional(),
+  oldHorizonLsn: lsn()
+    .describe(
+      "After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts it again once " +
+        'new WAL has taken it past this LSN, and then sets this field to 0/0.',
+    )
+    .optional(),
   resumedTerm: decimal()
     .describe('Term of the compute that kept running through the last rescue, and sent its WAL again.')
     .optional(),

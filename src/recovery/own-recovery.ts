@@ -22,7 +22,8 @@ import { EMPTY_MEMORY, type RecoveryMemory, remember, rememberProbe } from '../d
 import type { Planned } from '../domain/recovery/recovery-plan.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { RECHECK_MS } from '../domain/recovery/recovery-rules.ts';
-import { type Baseline, withoutOldHorizons } from '../domain/history/baseline.ts';
+import type { Baseline } from '../domain/history/baseline.ts';
+import { withoutOldHorizons } from '../domain/history/old-horizons.ts';
 import { judgeReplicas, type Replica } from '../domain/replicas/replica-state.ts';
 import { YIELD_MS, yieldsToPeer } from '../domain/start/start-rule.ts';
 import { maxTerm, type Term } from '../domain/term.ts';

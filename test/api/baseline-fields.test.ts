@@ -48,6 +48,7 @@ const VALUES = {
       { noNullPrototype: true },
     ),
   ),
+  oldHorizonLsn: maybe(u64),
 };
 const baselines = fc.record(VALUES, { noNullPrototype: true }) as unknown as fc.Arbitrary<Baseline>;
 /** A baseline, and one that differs from it in a few fields at most. */
@@ -66,7 +67,7 @@ const merge = (one?: Baseline, other?: Baseline) => mergePositions(positionsOf(o
 test('every field has values here, and a place of its own', () => {
   const rows = Object.values(FIELDS);
   expect(Object.keys(VALUES)).toEqual(Object.keys(FIELDS));
-  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtofps');
+  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtofpsh');
   expect(new Set(rows.map(({ entry }) => entry)).size).toBe(rows.length);
 });
 

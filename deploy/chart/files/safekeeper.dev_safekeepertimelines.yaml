@@ -409,6 +409,12 @@ spec:
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
+                    oldHorizonLsn:
+                      description: After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts
+                        it again once new WAL has taken it past this LSN, and then sets this field to 0/0.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     owedLsn:
                       description: An LSN after highestCommitLsn that the WAL must once have reached, according to the pageserver. The
                         operator stores it while members are unreachable, and removes it once a replica's WAL reaches

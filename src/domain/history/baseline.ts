@@ -2,7 +2,7 @@ import { lastUpTo } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { type Generation, INVALID_GENERATION, USUAL_MEMBER_COUNT } from '../membership.ts';
-import { answersOf, type Observation, type ReplicaStatus } from '../observation.ts';
+import type { ReplicaStatus } from '../observation.ts';
 import type { Term, TermLsn } from '../term.ts';
 import {
   beginsEarlier,
@@ -62,6 +62,11 @@ export interface Baseline extends History {
    * last WAL is from this term has the same bytes as the new replicas, so the old replica does not count as another history.
    */
   readonly resumedTerm?: Term | undefined;
+  /**
+   * How far the WAL that rescues have given up is known to reach. Safekeepers may still have a `peer_horizon_lsn` from that WAL. The field
+   * becomes 0 once newer values have replaced those. If it is absent after a rescue, old values may still be there.
+   */
+  readonly oldHorizonLsn?: Lsn | undefined;
   /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
   readonly owedLsn?: Lsn | undefined;
   /**
@@ -223,31 +228,6 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
     rescue,
     fingerprint,
   };
-}
-
-/**
- * Ignores each `peer_horizon_lsn` that belongs to a history which a rescue gave up. Safekeepers learn the value from
- * each other through the storage broker, also from a disk that is older than the rescue. A value is from the old
- * history if no replica of the new history has got that far.
- */
-export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
-  if (baseline?.rescue === undefined) return observation;
-  const logs = answersOf(observation).flatMap(({ status }) =>
-    relate(baseline, status).kind === 'Other' ? [] : status,
-  );
-  // Count all WAL of the most advanced replica, and not only its commits: a safekeeper that restarts forgets its last commit position.
-  const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
-  const furthest = ends.reduce(maxLsn, baseline.endLsn);
-  const clean = (status: ReplicaStatus) =>
-    status.peerHorizonLsn > furthest ? { ...status, peerHorizonLsn: INVALID_LSN } : status;
-  return new Map(
-    [...observation].map(([id, reading]) => {
-      const { answer, firstStatus } = reading;
-      if (answer.kind !== 'Status') return [id, reading];
-      const first = firstStatus === undefined ? undefined : clean(firstStatus);
-      return [id, { ...reading, firstStatus: first, answer: { ...answer, status: clean(answer.status) } }];
-    }),
-  );
 }
 
 /**

@@ -205,8 +205,9 @@ function beginOf({ termHistory }: Log): Lsn {
 
 /**
  * The log's term history, corrected for a replica that the command `snapshot` has rebuilt from remote storage. Remote storage has no term
- * history, so `snapshot` attributes all WAL to the last term that wrote any of it. A log is taken for such a replica if its term history
- * begins with the last term of `history` or a later term, and a fence followed. The terms of the rebuilt WAL are then taken from `history`.
+ * history, so `snapshot` attributes all WAL to the last term that wrote any of it. A log counts as rebuilt if its first term is
+ * at least the last term of `history`, and its next term is high enough to come from a fence. Its first entry is then replaced with the
+ * terms that `history` has for that WAL.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;

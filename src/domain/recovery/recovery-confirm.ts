@@ -6,7 +6,8 @@ import { findDeleted, outdatedMembers } from '../members/membership-change.ts';
 import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers, setKey } from '../members/recovery-members.ts';
-import { type Baseline, withoutOldHorizons } from '../history/baseline.ts';
+import type { Baseline } from '../history/baseline.ts';
+import { withoutOldHorizons } from '../history/old-horizons.ts';
 import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
@@ -53,7 +54,10 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const late = others.find(({ finishedMs }) => finishedMs > target.startedMs);
   if (late !== undefined) return discarded(`safekeeper ${late.id} was read after the recipient`);
   const early = others.find(({ startedMs }) => startedMs < recheck.raisedAtMs);
-  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before the members' term had been raised`);
+  if (early !== undefined)
+    return discarded(
+      `the status of safekeeper ${early.id} may be out of date: it was read before the members' term had been raised`,
+    );
 
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);

@@ -5,8 +5,8 @@ import {
   followPageserver,
   withEarlierLoss,
   withFurtherMembers,
-  withoutOldHorizons,
 } from '../history/baseline.ts';
+import { withOldHorizons, withoutOldHorizons } from '../history/old-horizons.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
 import type { Lsn } from '../lsn.ts';
 import { findOwedLsn, withForgottenCommits } from '../replicas/forgotten-commits.ts';
@@ -124,7 +124,8 @@ export function planRecovery(given: PlanInput): Planned {
 function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): Baseline | undefined {
   const { lastWhole = [], declared, cluster = [] } = given.sources;
   const baseline = withForgottenCommits(followNeon(given, statuses), given);
-  return baseline === undefined ? undefined : withFurtherMembers(baseline, lastWhole, declared ?? cluster);
+  if (baseline === undefined) return undefined;
+  return withOldHorizons(withFurtherMembers(baseline, lastWhole, declared ?? cluster), statuses);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   writerAt,
 } from '../history/history.ts';
 import { type Baseline, baselineFrom } from '../history/baseline.ts';
+import { withNewHorizons } from '../history/old-horizons.ts';
 import { lastUpTo } from '../fingerprint.ts';
 import { formatLsn, INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { generation, witnessBound } from '../membership.ts';
@@ -124,7 +125,7 @@ export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]
   // A safekeeper that restarts forgets its latest commit position, but keeps the WAL. That must not take the baseline back.
   const committedBy = ({ commitLsn, flushLsn }: Log) => maxLsn(commitLsn, minLsn(baseline.commitLsn, flushLsn));
   return {
-    ...baseline,
+    ...withNewHorizons(baseline, statuses),
     startLsn: other === undefined ? startLsn : INVALID_LSN,
     commitLsn: statuses.map(committedBy).reduce(minLsn, baseline.endLsn),
     generation: generation(Math.min(...statuses.map(({ membership }) => membership.generation))),

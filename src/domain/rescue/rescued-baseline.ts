@@ -10,6 +10,13 @@ import type { PageserverRescueIn, Rescue, SurvivorRescueIn } from './rescue.ts';
 
 /** The new baseline to store when the rescue enters `rescue.phase`. Undefined if that phase does not change the baseline. */
 export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | undefined {
+  const next = chosenHistory(input, rescue);
+  const { oldHorizonLsn = INVALID_LSN, replacedEndLsn = INVALID_LSN } = input.baseline ?? {};
+  const ends = [rescue.lsn, rescue.committedLsn, oldHorizonLsn, replacedEndLsn];
+  return next === undefined ? undefined : { ...next, oldHorizonLsn: ends.reduce(maxLsn) };
+}
+
+function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined {
   if (rescue.phase === 'Copying') return baselineOfSurvivor(input, rescue);
   return rescue.way === 'Pageserver' && rescue.phase === 'Done' ? baselineOfSeeds(input, rescue) : undefined;
 }

@@ -1,5 +1,6 @@
 import { describeError } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
+import { givenUpEnd } from '../../../domain/history/old-horizons.ts';
 import { voidedHorizon } from '../../../domain/recovery/horizon-probe.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
@@ -18,10 +19,16 @@ export async function voidOldHorizons(
   signal: AbortSignal,
 ): Promise<void> {
   const { cluster, timeline, observation } = observed;
-  if (!isAsDecided(observed, planned) || planned.replicas.every(({ id }) => cluster.mayRepair(id))) return;
-  for (const { id, status: judged } of witnessesOf(planned.replicas)) {
+  const { baseline, replicas } = planned;
+  if (baseline === undefined || replicas.every(({ id }) => cluster.mayRepair(id))) return;
+  const oldEndLsn = givenUpEnd(
+    baseline,
+    replicas.flatMap(({ status }) => status ?? []),
+  );
+  for (const { id, status: judged } of witnessesOf(replicas)) {
     const { peerHorizonLsn, flushLsn } = statusOf(observation, id) ?? judged;
     if (peerHorizonLsn <= flushLsn || peerHorizonLsn === judged.peerHorizonLsn) continue;
+    if (!isAsDecided(observed, planned) && peerHorizonLsn > oldEndLsn) continue;
     try {
       await cluster.safekeepers.get(id)?.client.setPeerHorizon(timeline, voidedHorizon(peerHorizonLsn), signal);
     } catch (error) {
@@ -36,7 +43,7 @@ export async function voidOldHorizons(
 
 /**
  * Whether the timeline's WAL still ends where it did when the rescue ended. Once new WAL has been written, a `peer_horizon_lsn` past the
- * end may be the sign of a new loss, and must not be changed.
+ * end may be the sign of a new loss, and is changed only if an old disk explains it.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (
