@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import { ask, ENVIRONMENT, killDaemon, longestGap, run, seconds, sleep, until, within } from './machine.ts';
-import { CONTROLLER_URL, IDS, type Neon, urlOf } from './neon.ts';
+import { CONTROLLER_URL, IDS, type Neon, PAGESERVER_URL, urlOf } from './neon.ts';
 import { POSTGRES } from './programs.ts';
 
 const COMMIT_INTERVAL_S = 0.1;
@@ -112,6 +112,22 @@ export class Branch {
     const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
     const isLevel = (each) => each.timeline_id !== this.timeline || parseLsn(each.last_record_lsn)! >= end;
     await until('ingestion', async () => (await this.neon.positions()).every(isLevel));
+  }
+
+  /** Ends the compute. After its upload, the pageserver gets one more record, which changes no data. */
+  async endInEmptyRecord(): Promise<void> {
+    this.isWriting = false;
+    // Postgres logs records by itself now and then, which the pageserver counts as data.
+    await until('a record without data', async () => {
+      await sleep(16);
+      await this.untilIngested();
+      await this.neon.upload();
+      await this.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
+      await this.untilIngested();
+      await this.kill();
+      await sleep(1);
+      return (await ask(`${PAGESERVER_URL}${this.path}/layer`)).in_memory_layers.length === 0 || (await this.start());
+    });
   }
 
   /** Until every safekeeper has the WAL that is written by now. */

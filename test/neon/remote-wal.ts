@@ -212,13 +212,7 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
     async play(site) {
       const { main, neon } = site;
       await uploadSoon(site);
-      main.isWriting = false;
-      await sleep(1);
-      await main.untilIngested();
-      await neon.upload();
-      await main.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
-      await main.untilIngested();
-      await main.kill();
+      await main.endInEmptyRecord();
       await stopAndUpload(site, main);
       await reboot(site);
       await untilPlanned(site, main);

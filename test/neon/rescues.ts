@@ -401,6 +401,21 @@ const RESCUES: Readonly<Record<string, History>> = {
     },
   },
 
+  'two disks are lost, and the machine of the third safekeeper drops all packets': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      await rest(site.main);
+      site.safekeeper(3).freeze();
+      await site.safekeeper(2).replaceDisk();
+      await site.safekeeper(2).start();
+      await untilLost(site, 1, 1);
+      await rescue(site, '--gone=3');
+      await site.safekeeper(3).replaceDisk();
+      await site.safekeeper(3).start();
+    },
+  },
+
   'all disks are lost, and a person runs restore beside the replicas that the compute has created': {
     mode: 'Operator',
     needsOperator: true,
@@ -459,15 +474,9 @@ const RESCUES: Readonly<Record<string, History>> = {
   'all disks are lost behind a record without data, and nobody is asked': {
     needsOperator: true,
     async play(site) {
-      const { main, kubernetes, neon } = site;
+      const { main, kubernetes } = site;
       await kubernetes!.editCluster({ pageservers: { autoRescue: true } });
-      main.isWriting = false;
-      await sleep(1);
-      await main.untilIngested();
-      await neon.upload();
-      await main.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
-      await main.untilIngested();
-      await main.kill();
+      await main.endInEmptyRecord();
       // autoRescue needs a read of the timeline at rest.
       await sleep(65);
       await strike(site, IDS);
@@ -478,6 +487,23 @@ const RESCUES: Readonly<Record<string, History>> = {
       await site.safekeeper(2).replaceDisk();
       await site.safekeeper(2).start();
       await site.untilWhole();
+    },
+  },
+
+  'all disks are lost, and a branch begins after a record without data': {
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      await main.endInEmptyRecord();
+      await site.neon.createTimeline('late', main.name);
+      await strike(site, IDS);
+      await untilLost(site, 1);
+      const result = await site.kubernetes!.command('rescue', '--yes').then(() => 'it has ended', String);
+      const [, statement] = /run "(SELECT .*?)"/.exec(result.replace(/\s+/g, ' ')) ?? [];
+      site.check(statement !== undefined, `the rescue asks for no write: ${result}`);
+      if (statement !== undefined) await main.start().then(() => main.sql(statement));
+      await site.untilWhole();
+      await afterRescue(site);
     },
   },
 

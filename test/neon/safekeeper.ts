@@ -130,6 +130,11 @@ export class Safekeeper {
     return `${this.disk}-snapshot`;
   }
 
+  /** As on a dead node: its pod stays, and requests get neither a response nor a refusal. */
+  freeze(): void {
+    this.process!.kill('SIGSTOP');
+  }
+
   /** Only computes lose their way to it. */
   cutFromComputes(isCut = true): void {
     this.isCut = isCut;

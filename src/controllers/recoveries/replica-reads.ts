@@ -6,7 +6,7 @@ import type { MemberFacts, Positions } from '../../domain/replicas/timeline-fact
 import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/access/read-replicas.ts';
 import { askReplica, identify } from '../../recovery/access/safekeeper-access.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
-import type { Inventory } from '../access/inventory/inventory.ts';
+import { type Inventory, timeoutOf } from '../access/inventory/inventory.ts';
 
 /** What is needed to read a timeline's replicas: the cluster's safekeepers, and what the operator remembers about the timeline. */
 export interface Observer {
@@ -30,8 +30,8 @@ export async function readAll(
   signal: AbortSignal,
 ): Promise<Observation> {
   const readUnlessUnreachable = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
-    const state = observer.cluster.inventory.views.get(id)?.state;
-    if (state?.kind === 'Unreachable' && state.hasTimedOut) return { kind: 'Unreachable', problem: state.problem };
+    const timeout = timeoutOf(observer.cluster.inventory, id);
+    if (timeout !== undefined) return { kind: 'Unreachable', problem: timeout };
     const answer = await ask(observer, id, signal);
     const problem = hasAnswered(answer) ? await identityProblem(observer, id, signal) : undefined;
     return problem === undefined ? answer : { kind: 'Unknown', problem };

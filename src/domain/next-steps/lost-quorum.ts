@@ -37,7 +37,7 @@ export function offerRescue(
   action: Action = { kind: 'Rescue' },
 ): Advice & { readonly action: Action } {
   return isRescuable
-    ? { text: 'Rescue the timeline from the WAL that is left, after reading and confirming the plan', action }
+    ? { text: 'Rescue the timeline with the WAL that is left (the command shows its plan, and asks first)', action }
     : { text: 'See what a rescue needs to go on from the WAL that is left', action: { kind: 'ShowRescue' } };
 }
 

@@ -46,9 +46,11 @@ interface Causes {
   ShardsDiffer: { readonly branch: Action };
   /**
    * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
-   * writes a new record. If that has failed, `failure` says why.
+   * writes a new record. If that has failed, `failure` says why. Otherwise the rescue has not tried, because a compute is connected.
    */
-  NoPreviousRecord: { readonly branch: Action; readonly failure?: string | undefined };
+  NoPreviousRecord: { readonly timelineId: TimelineId; readonly branch: Action; readonly failure?: string | undefined };
+  /** The seeds begin after WAL records that change no data, which only the pageserver's memory has. */
+  NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
   BranchPointLost: object;
@@ -89,7 +91,7 @@ export type RescueCause = { [Kind in keyof Causes]: { readonly kind: Kind } & Ca
 export const BRANCH_POINT_LOST =
   'This timeline branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete the branch in Neon, and create it again.';
 
-const MOVE_IN_PLACE = 'move the directory while only its container is stopped';
+const MOVE_IN_PLACE = "move the replica's directory into quarantine/ while the safekeeper's container is stopped";
 
 const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueObstacle } = {
   RecoveryDisabled: ({ enable }) => ({
@@ -155,12 +157,23 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
       branch,
     ),
-  NoPreviousRecord: ({ branch, failure }) =>
-    goOnInBranch(
-      (failure === undefined ? '' : `The missing WAL record cannot be written: ${failure}. `) +
-        "After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue writes a new record, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
+  NoPreviousRecord: ({ timelineId, branch, failure }) => {
+    const why =
+      'After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there.';
+    if (failure === undefined)
+      return {
+        problem: `${why} The rescue has to write a new record, which would crash the connected compute. ${stopCompute(timelineId)}The rescue then goes on.`,
+      };
+    return goOnInBranch(
+      `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Only if you cannot allow that, give the timeline up.`,
       branch,
-    ),
+    );
+  },
+  NothingToUpload: ({ timelineId }) => ({
+    problem:
+      'The new replicas are ready, but the pageserver uploads its last WAL records only after another write. Until then, a restart of the pageserver would break the timeline. ' +
+      `Connect to a compute of timeline ${timelineId}, starting one if none runs, and run "SELECT txid_current()". If that hangs, dump the compute's data, restart the compute, and try again. The rescue then ends by itself.`,
+  }),
   SafekeeperTooOld: ({ pods }) => {
     const { text, action }: Advice = beforeStop(pods, 'upgrade only its container') ?? {
       text: 'Upgrade them, or give their pods the restore container, which replaces the replicas',

@@ -19,8 +19,8 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   /** Time in ms for which the pageserver's position has been the same. */
   readonly positionUnmovedMs: number;
   /**
-   * A term whose compute must not go on, unless a replica shows that the term belongs to `baseline`. It is the latest term of two
-   * conflicting histories, or the term of a compute that the last rescue has refused.
+   * The latest term of two conflicting histories, or the term of a compute that the last rescue has refused. That term's compute is assumed
+   * to have started on outdated replicas, until {@link isAccepted} shows otherwise.
    */
   readonly doubtedTerm?: Term | undefined;
 }

@@ -13,6 +13,9 @@ import type { RescueStep } from './steps.ts';
 import { abandon, enter } from './transitions.ts';
 import type { Scene } from './scene.ts';
 import type { Holder } from '../history/windows.ts';
+import { areMajority } from '../membership.ts';
+import { maxTerm } from '../term.ts';
+import { seededOf } from './take-over.ts';
 import { plant } from './planting.ts';
 
 // What a rescue with seeds does when WAL turns up that its plan did not know of.
@@ -23,13 +26,29 @@ import { plant } from './planting.ts';
  */
 export function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
-  if (
-    !mayHaveSeeds(rescue) ||
-    !replicas.some(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status))
-  )
-    return undefined;
+  const elected = replicas.filter(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status));
+  if (!mayHaveSeeds(rescue) || elected.length === 0) return undefined;
+  const reset = forgetElection(scene, elected);
+  if (reset !== undefined) return reset;
   const excluded = present.find(({ isExcluded }) => isExcluded);
   return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
+}
+
+/**
+ * Makes a plain seed again out of one that an earlier rescue has left, if a compute was elected on it but wrote nothing. No seed is
+ * created beside an elected one, so a minority of such seeds would never become a majority.
+ */
+function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
+  const { lsn, term } = rescue;
+  const [first] = elected;
+  // A term that begins after the seed is that of a running compute, which still has WAL to send.
+  const areLeftOver = elected.every(
+    ({ status }) =>
+      !hasWal(status) && status.termHistory?.every((each) => each.lsn === lsn && each.term <= term) === true,
+  );
+  const seeded = seededOf(input, rescue).map(({ id }) => id);
+  if (first === undefined || !areLeftOver || areMajority(seeded, input.members.sets)) return undefined;
+  return { kind: 'SetTermHistory', id: first.id, lsn, writer: term, vote: maxTerm(term, first.status.term) };
 }
 
 /**

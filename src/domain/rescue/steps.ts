@@ -28,6 +28,8 @@ export type RescueStep =
    * makes it drop such records instead.
    */
   | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
+  /** A person has to make a compute write once, so that the pageserver has something to upload. */
+  | { readonly kind: 'AwaitWrite' }
   /** Puts back the tenant's `checkpoint_timeout`, which `ForceUpload` has changed. */
   | { readonly kind: 'ResetCheckpointTimeout' }
   /** Tells a replica that its WAL is committed up to `lsn`. The pageserver reads only committed WAL. */

@@ -183,7 +183,16 @@ export function finish(
   const lostBranches = lostBranchesAfter(input.pageserver, rescue, commits.reduce(maxLsn, rescue.lsn));
   const ownTerm = rescue.phase === 'Appending' ? rescue.ownTerm : undefined;
   const done = { phase: 'Done', isReplayed: rescue.isReplayed, ownTerm, compute, lostBranches } as const;
-  return requireQuorum(input, rescue) ?? enter(input, rescue, done);
+  return requireQuorum(input, rescue) ?? requireUpload(input, rescue) ?? enter(input, rescue, done);
+}
+
+/**
+ * Keeps the rescue from ending while the seeds begin after the pageserver's upload (`keepsEmptyRecords`). A restart of the pageserver would
+ * lose the WAL in between, and break the timeline. The pageserver uploads that WAL only together with a later record that changes data.
+ */
+function requireUpload({ pageserver, emptyRecords }: RescueInput, { lsn }: PageserverRescue): RescueStep | undefined {
+  if (pageserver.kind !== 'Position' || pageserver.uploadedLsn >= lsn) return undefined;
+  return pageserver.lowestLsn > lsn && emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'AwaitWrite' };
 }
 
 function stateOf(verdict: Verdict | undefined): ComputeState | undefined {

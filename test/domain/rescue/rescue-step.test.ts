@@ -444,3 +444,24 @@ test('a source is read even if the plan has kept the keepLsn of an earlier plan 
   const { input, plan } = situation({ 1: LOST, 2: at(1_200), 3: LOST }, { remoteLsn: 5_000n });
   expect(beginRescue(input, { ...plan, keepLsn: 1_000n })).toMatchObject({ source: 2n, keepLsn: 1_200n });
 });
+
+test('a rescue does not end while its seeds begin after the upload of the pageserver', () => {
+  const step = (end: number, uploadedLsn: bigint, more = {}) => {
+    const replica = written(end, [3, 1_000]);
+    const pageserver = position(BigInt(end), { uploadedLsn, isUploaded: false });
+    return stepAt({ 1: replica, 2: replica, 3: replica }, { phase: 'Resuming', term: 3n }, { pageserver, ...more });
+  };
+  expect(step(1_000, 900n)).toEqual({ kind: 'AwaitWrite' });
+  expect(step(1_200, 900n, { emptyRecords: 'Needed' })).toEqual({ kind: 'AwaitWrite' });
+  expect(step(1_200, 900n)).toEqual({ kind: 'ForceUpload' });
+  expect(step(1_200, 1_100n)).toMatchObject({ rescue: { phase: 'Done' } });
+});
+
+test('an election on a seed is forgotten only if it is older than the rescue, wrote nothing, and has no majority left', () => {
+  const elected = written(1_000, [3, 1_000], [4, 1_000]);
+  const step = (second: Answer, term: bigint) =>
+    stepAt({ 1: elected, 2: second, 3: SEALED }, { phase: 'Seeding', term });
+  expect(step(SEALED, 4n)).toEqual({ kind: 'SetTermHistory', id: 1n, lsn: 1_000n, writer: 4n, vote: 4n });
+  expect(step(SEALED, 3n)).toMatchObject({ rescue: { phase: 'Resuming' } });
+  expect(step(elected, 4n)).toMatchObject({ rescue: { phase: 'Resuming' } });
+});

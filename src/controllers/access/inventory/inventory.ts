@@ -43,6 +43,12 @@ export interface SafekeeperView {
   readonly foundAtMs?: number | undefined;
 }
 
+/** Why the safekeeper's last scan has timed out, if it has. A reconcile sends it no request, because that would take as long. */
+export function timeoutOf({ views }: Inventory, id: SafekeeperId): string | undefined {
+  const state = views.get(id)?.state;
+  return state?.kind === 'Unreachable' && state.hasTimedOut ? state.problem : undefined;
+}
+
 /** The last scan of a cluster. */
 export interface Inventory {
   readonly views: ReadonlyMap<SafekeeperId, SafekeeperView>;

@@ -70,7 +70,7 @@ function causeOfRefusal(
     case 'ShardsDiffer':
       return { kind, branch: branch() };
     case 'NoPreviousRecord':
-      return { kind, branch: branch(), failure };
+      return { kind, timelineId, branch: branch(), failure };
     case 'SafekeeperTooOld':
       return { kind, pods: members.all.map((each) => podStopOf(observed, each)) };
     case 'PodNotRestartable':

@@ -16,6 +16,7 @@ import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
 import { borrowedBy, isSeed } from '../../../domain/rescue/seed.ts';
 import { readProcess } from '../../access/connection/safekeeper-handle.ts';
+import { timeoutOf } from '../../access/inventory/inventory.ts';
 import type { MembershipAnswer } from '../../state/tracking.ts';
 import { byteReaderOf } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
@@ -67,7 +68,7 @@ export async function findLastingTombstones(
   const nowhere = { tenantId: timeline.tenantId, timelineId: '0'.repeat(32) as TimelineId };
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
-    if (handle === undefined) return false;
+    if (handle === undefined || timeoutOf(cluster.inventory, id) !== undefined) return false;
     // If the safekeeper's Neon was too old at the last check, or was never checked, ask when the safekeeper's process started. A restart
     // since the last check may have upgraded Neon. Skip the request if the safekeeper's Neon is known to be new enough.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;

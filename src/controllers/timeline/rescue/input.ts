@@ -20,19 +20,6 @@ import { findSnapshots } from './snapshots.ts';
 
 // Gathers the input for the rescue rules in domain/rescue.
 
-/** A rescue takes no step if the pageserver's position was last read longer ago than this. */
-export const READING_AGE_MAX_MS = 5_000;
-export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
-
-export function readPageserver({ cluster, timeline, record, rescue }: Observed): PageserverReading | undefined {
-  if (cluster.pageservers === undefined) return NOT_ASKED;
-  const { positions } = cluster.pageservers;
-  const isRecent = (positions.read(timeline)?.ageMs ?? Infinity) <= READING_AGE_MAX_MS;
-  // If the pageserver's position was read too long ago, request a reconcile for the moment when the pageserver responds again. A rescue
-  // that is under way does not need that, because it is reconciled at short intervals anyway.
-  return positions.read(timeline, isRecent || isUnderWay(rescue) ? undefined : () => cluster.enqueue(record, 'user'));
-}
-
 /** Gathers the input for a rescue's plan or next step. To save requests, it reads only what the plan or the current phase can need. */
 export async function gatherInput(
   observed: Observed,

@@ -15,7 +15,7 @@ import { compareRemoteWal } from './remote-commit.ts';
 /** The steps that change a safekeeper or a pageserver. */
 export type Change = Exclude<
   RescueStep,
-  { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'CannotProbe' | 'MoveAway' | 'Reopen' }
+  { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'CannotProbe' | 'MoveAway' | 'Reopen' | 'AwaitWrite' }
 >;
 
 /**

@@ -23,16 +23,8 @@ import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
-import {
-  gatherInput,
-  isDeletedAtPageserver,
-  judgeRest,
-  lastCommitOf,
-  NOT_ASKED,
-  pendingAnnotation,
-  READING_AGE_MAX_MS,
-  readPageserver,
-} from './input.ts';
+import { gatherInput, isDeletedAtPageserver, judgeRest, lastCommitOf, pendingAnnotation } from './input.ts';
+import { isConfirmedMeanwhile, isRecent, NOT_ASKED, readPageserver } from './reading.ts';
 import { withoutBranchesOfConflict } from './lost-branches.ts';
 import { voidOldHorizons } from './old-horizons.ts';
 import { findTimes } from './times.ts';
@@ -77,7 +69,7 @@ export class Rescuer {
     if (this.options.veto(observed) === undefined)
       await voidOldHorizons(observed, decision.planned, this.options.log, signal);
     const reading = isUnderWay(rescue) ? readPageserver(observed) : NOT_ASKED;
-    const isFresh = reading !== undefined && reading.ageMs <= READING_AGE_MAX_MS;
+    const isFresh = reading !== undefined && isRecent(observed, reading);
     const input = await gatherInput(observed, decision, members, isFresh ? reading : UNREAD, signal);
     const next = nextRescueStep(input, rescue);
     if (next === undefined || next.kind === 'Copy') return undefined;
@@ -107,8 +99,9 @@ export class Rescuer {
     const isUncompared = answer?.kind === 'Position' && answer.highestLsn !== observed.ingested?.highestLsn;
     if (isUncompared) cluster.enqueue(record, 'user');
     if (reading === undefined || isUncompared) return { ...acted, rescuing: { entry: status.rescue } };
+    const isFresh = isRecent(observed, reading);
     const input = await gatherInput(observed, { input: ordinary, planned: acted.planned }, members, reading, signal);
-    return await this.decide(observed, acted, input, reading.ageMs <= READING_AGE_MAX_MS, signal);
+    return await this.decide(observed, acted, input, isFresh || isConfirmedMeanwhile(observed, reading), signal);
   }
 
   private async decide(
@@ -179,6 +172,8 @@ export class Rescuer {
         return { step, rescue, obstacle: inTheWay(observed, input, step.id) };
       case 'Reopen':
         return { step, rescue, obstacle: tombstone(observed, input, step.id) };
+      case 'AwaitWrite':
+        return { step, rescue, obstacle: { kind: 'NothingToUpload', timelineId: input.timeline.timelineId } };
       default:
         return await attempt(observed, input, rescue, step, signal);
     }

@@ -8,7 +8,7 @@ import type { Observed } from '../steps.ts';
 // Finds the wall times that belong to the LSNs of a rescue plan, so that people see which commits are lost.
 
 /**
- * The times that the plan shows, such as that of the last commit it keeps. They are read again only if the plan's id or LSN has changed.
+ * The times that the plan shows, such as that of the last commit it keeps. They are read again if the plan's id or LSN has changed.
  */
 export async function findTimes(
   { cluster, timeline, status, record }: Observed,
@@ -21,7 +21,7 @@ export async function findTimes(
   // An abandoned rescue can have the same id, but its times may be those of an earlier loss.
   const isSame = rescue?.phase === 'Planned' && rescue.id === plan.id && rescue.lsn === formatLsn(plan.lsn);
   const stored = isSame ? rescue.times : undefined;
-  if (stored?.pageserverStarted !== undefined) return stored;
+  if (stored?.pageserverStarted !== undefined && !mayHaveFirstCommit(rescue, plan)) return stored;
   const ask = async (at: Lsn, timeoutMs?: number) => {
     if (pageserver.kind !== 'Position') return undefined;
     const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
@@ -49,6 +49,12 @@ export async function findTimes(
     lostAfter: format(shared?.lastCommitMs),
     lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
   };
+}
+
+/** Whether the pageserver had no commit when the times were stored, and has read more WAL since. */
+function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: RescuePlan): boolean {
+  const hasMoved = pageserverLsn !== undefined && stored?.pageserverLsn !== formatLsn(pageserverLsn);
+  return hasMoved && stored?.times?.lastKept === undefined;
 }
 
 /**

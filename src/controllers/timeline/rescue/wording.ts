@@ -11,6 +11,8 @@ import type { RescueStep, RescueWait } from '../../../domain/rescue/steps.ts';
 
 // Says what was lost and what a rescue does now. What a person should do is in domain/next-steps.
 
+const UPLOADS = 'makes the pageserver upload its data to remote storage';
+
 export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): string {
   const what = replicas.every(({ state }) => state === 'Lost')
     ? 'No member has this timeline any more.'
@@ -46,6 +48,7 @@ export function withIgnored(message: string, value: string | undefined): string 
 /** What the rescue is doing now, worded to follow "The rescue ". */
 export function describeStep(step: RescueStep, rescue: Rescue, input: RescueInput): string {
   if (step.kind === 'Restart') return `waits for the restart of safekeeper ${step.id}`;
+  if (step.kind === 'ForceUpload' && rescue.phase === 'Resuming') return UPLOADS;
   return (step.kind === 'Wait' ? describeWait(step.on, step.id, rescue, input) : undefined) ?? describePhase(rescue);
 }
 
@@ -72,7 +75,7 @@ function describePhase(rescue: Rescue): string {
   switch (rescue.phase) {
     case 'Uploading':
     case 'Finalizing':
-      return 'makes the pageserver upload its data to remote storage';
+      return UPLOADS;
     case 'Feeding':
       return `gives the pageserver the WAL of safekeeper ${rescue.source}`;
     case 'Appending':

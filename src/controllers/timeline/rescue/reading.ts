@@ -1,0 +1,38 @@
+import { isUnderWay } from '../../../domain/rescue/rescue.ts';
+import type { PageserverReading } from '../../access/pageservers/positions.ts';
+import type { Observed } from '../steps.ts';
+
+// A rescue takes a step only with a recent position of the pageserver, which is read in the background.
+
+const READING_AGE_MAX_MS = 5_000;
+const POSITIONS = ['lowestLsn', 'highestLsn', 'uploadedLsn'] as const;
+export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
+
+export function readPageserver(observed: Observed): PageserverReading | undefined {
+  const { cluster, timeline, record, rescue } = observed;
+  if (cluster.pageservers === undefined) return NOT_ASKED;
+  const { positions } = cluster.pageservers;
+  // If the pageserver's position was read too long ago, request a reconcile for the moment when the pageserver responds again. A rescue
+  // that is under way does not need that, because it is reconciled at short intervals anyway.
+  const waits = !isRecent(observed, positions.read(timeline)) && !isUnderWay(rescue);
+  return positions.read(timeline, waits ? () => cluster.enqueue(record, 'user') : undefined);
+}
+
+/**
+ * Whether the pageserver was read shortly before the replicas, or later. The time that the reconcile has taken since does not count,
+ * because every reconcile may have to wait for a machine that is dead.
+ */
+export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
+  return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;
+}
+
+/**
+ * Whether the pageserver has confirmed an old reading while a plan was made, and that has taken so long that the confirmation may be too
+ * old for the next reconcile.
+ */
+export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
+  const later = observed.cluster.pageservers?.positions.read(observed.timeline);
+  if (later === undefined || later.ageMs < READING_AGE_MAX_MS / 2 || !isRecent(observed, later)) return false;
+  const now = later.answer;
+  return now.kind === 'Position' && answer.kind === 'Position' && POSITIONS.every((each) => now[each] === answer[each]);
+}
