@@ -212,6 +212,13 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
   },
   shards: { chance: 0.1, suits: hasPageserver, setup: () => ({ hasShards: true, storageController: true }) },
   emptyRecord: { chance: 0.06, suits: hasPageserver, steps: () => ['goIdle', 'machineFails'] },
+  previousRecord: {
+    chance: 0.1,
+    suits: hasPageserver,
+    setup: () => ({ forgetsPrevious: true }),
+    steps: (random) => random.pick<Kind[]>([['uploadAndDie'], ['uploadAndDie', 'rescue', 'untilAppending']]),
+  },
+  returningSurvivor: { chance: 0.05, suits: hasPageserver, steps: () => ['returnDuringRescue'] },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -55,7 +55,9 @@ export class Hour {
   }
 
   async restartComputes(seconds: number): Promise<void> {
-    for (const timeline of this.timelines)
+    // A compute for each tenant would make a script slow.
+    const { hasOwnTenants, busy } = this.world.setup;
+    for (const timeline of this.timelines.slice(0, hasOwnTenants ? busy : undefined))
       this.computes.set(timeline, (timeline.compute = new Postgres(this.world.neon, timeline)));
     await this.world.pass(seconds);
   }

@@ -43,6 +43,11 @@ export interface Setup extends NeonOptions {
   readonly partialUploadS: number;
   /** The tenant has a second shard, which uploads sooner than the first. It needs the storage controller. */
   readonly hasShards: boolean;
+  /**
+   * If the pageserver uploads while a compute writes, it does not store where the last record begins. After a crash no compute can start
+   * there, until a rescue has written a record through the safekeepers' Postgres port.
+   */
+  readonly forgetsPrevious: boolean;
   readonly autoRescue: boolean;
   /** Nodes with local volumes, and who creates the pods; needs protection. */
   readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
@@ -89,6 +94,7 @@ export const PLAIN_SETUP: Setup = {
   remoteWal: false,
   partialUploadS: 0,
   hasShards: false,
+  forgetsPrevious: false,
   autoRescue: false,
   nodes: 'None',
   replacesVolumes: false,

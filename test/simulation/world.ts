@@ -12,6 +12,7 @@ import { SafekeeperApi } from './neon/safekeeper-api.ts';
 import { type Disk, marksOf, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
 import { STORAGE_CONTROLLER_URL, StorageController } from './neon/storage-controller.ts';
 import type { Timeline } from './neon/timeline.ts';
+import { connectWalService } from './neon/wal-push.ts';
 import type { Host } from './product/host.ts';
 import { KUBERNETES_URL, Operator } from './product/operator.ts';
 import { Protection } from './product/protection.ts';
@@ -59,6 +60,7 @@ export class World {
     this.random = new Random(seed).fork();
     this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
     this.network.hasSlowDigests = setup.slowDigests;
+    this.network.connectBeside = connectWalService;
     this.neon = new Neon(setup, this.time, this.random.fork());
     if (setup.pageserver) new Pageserver(this).hasRemoteStorage = setup.remoteWal;
     if (setup.hasShards && setup.storageController) this.pageserver?.addShard();

@@ -6,6 +6,8 @@ export const ASSUMPTIONS = [
   'Members were seen',
   'A deletion was seen',
   'A compute shows itself',
+  'A write shows',
+  'Gone is gone',
   'A donor lasts for its copy',
   'Clocks agree',
 ] as const;

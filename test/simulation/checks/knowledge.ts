@@ -34,6 +34,9 @@ export interface Known {
    * Volumes often go back together.
    */
   doubted: readonly number[];
+  /** Members whose new copy lacks the uncommitted end of their lost replica, until the timeline has been whole for a scan. */
+  shortened: readonly number[];
+  readonly lastLogs: Map<number, Log>;
   /** Members that were out of the list before they were ever seen, and have not caught up since. */
   overlooked: readonly number[];
   /** Of the `acknowledged` WAL a majority has shown only so much, after a rollback that nothing exposed. */
@@ -81,6 +84,8 @@ export class Knowledge {
         generation: 0,
         suspects: [],
         doubted: [],
+        shortened: [],
+        lastLogs: new Map(),
         overlooked: [],
         holderCount: 0,
         highestFence: 0,
@@ -207,6 +212,13 @@ export class Knowledge {
     known.suspects = members.filter(
       (id) => hasGoneBack(world, timeline, id) || (known.suspects.includes(id) && !hasHealed),
     );
+    known.shortened = members.filter((id) => {
+      const [before, log] = [known.lastLogs.get(id), neon.safekeeper(id).replica(timeline)?.log];
+      if (log === undefined) return false;
+      known.lastLogs.set(id, log);
+      if (before?.history !== log.history || log.end < timeline.acknowledged.end) return false;
+      return log.end < before.end || (log.end === before.end && known.shortened.includes(id) && !hasHealed);
+    });
     const lags = (id: number) =>
       (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
     known.doubted = members.filter((id) => lags(id) && (known.suspects.length > 0 || known.doubted.includes(id)));

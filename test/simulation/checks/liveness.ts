@@ -8,6 +8,7 @@ import { type Knowledge, showsDeletion } from './knowledge.ts';
 import { premisesOfCalm } from './reports.ts';
 import {
   asksAboutBranch,
+  beginsAfterPageserver,
   describeReplicas,
   hasBegunAgain,
   hasDiskFromBeforeSeeds,
@@ -67,7 +68,12 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
         'Clocks agree': knowledge.of(timeline).areFencesInOrder,
       },
     });
-    if (timeline.members.some((id) => isAbsent(world, timeline, id))) yield found('a lost replica is not restored');
+    if (timeline.members.some((id) => isAbsent(world, timeline, id)))
+      yield found(
+        seemsRolledBack(world, knowledge, timeline)
+          ? 'a shorter copy causes a needless question'
+          : 'a lost replica is not restored',
+      );
     else if (world.moves.some(({ from }) => timeline.members.includes(from))) yield found('a timeline is not moved');
   }
 
@@ -75,6 +81,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const mixedCount = neon.liveTimelines.filter((each) => hasDiskFromBeforeSeeds(world, each)).length;
   const { degraded = 0 } = resources.status.timelines ?? {};
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
+  if (neon.liveTimelines.some((each) => !each.isGivenUp && beginsAfterPageserver(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
   const laggingCount = neon.liveTimelines.filter((each) => lagsAfterLoss(world, each)).length;
@@ -187,6 +194,12 @@ function lacksSurvivorsTail(world: World, timeline: Timeline): boolean {
 /** A member that may have gone back, and lags now, cannot show that it has all that it had acknowledged. Only a compute changes that. */
 export function isStillHollow(knowledge: Knowledge, timeline: Timeline): boolean {
   return timeline.compute === undefined && knowledge.of(timeline).doubted.length > 0;
+}
+
+/** A second disk was lost before the operator could tell the first one's shorter copy from a rollback. Its advice still has to help. */
+export function seemsRolledBack({ resources }: World, knowledge: Knowledge, timeline: Timeline): boolean {
+  const hollow = resources.objectOf(timeline)?.status?.replicas?.filter(({ state }) => state === 'Hollow') ?? [];
+  return hollow.some(({ safekeeperId }) => knowledge.of(timeline).shortened.includes(safekeeperId));
 }
 
 /** Where the product is meant to stop. A history goes on after a person has followed the advice. */

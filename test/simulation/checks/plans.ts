@@ -26,7 +26,8 @@ export function* checkPlan(
     .map(({ label, texts }) => `${label}: ${texts.join('; ')}`)
     .join('. ');
   const detail = `${name} had ${acknowledged.end} commits, and keeps ${kept}. ${words}. ${JSON.stringify(plan)}`;
-  const known = [...knowledge.of(timeline).commits.stored.values()];
+  const { commits } = knowledge.of(timeline);
+  const known = [...commits.stored.values()];
   const losesEnd = kept < acknowledged.end;
   if (losesEnd || replaced.length > 0) {
     const wasLostBefore = isAutomatic && kept >= (knowledge.of(timeline).seeming?.end ?? Infinity);
@@ -34,7 +35,10 @@ export function* checkPlan(
       'A rollback shows': (losesEnd && !wasLostBefore) || known.some((log) => timeline.heldIn(log) < log.end),
     };
     const isAnnounced = !words.startsWith('Lost: no commit') || /Unknown: .*(commits|may have)/.test(words);
-    if (isAutomatic) yield { kind: 'autoRescue gives up commits', detail, assuming };
+    const isShown =
+      !world.pageserver!.hasMissedWal(timeline) || [...commits.read.values()].some(({ end }) => end > kept);
+    if (isAutomatic)
+      yield { kind: 'autoRescue gives up commits', detail, assuming: { ...assuming, 'A write shows': isShown } };
     else if (!isAnnounced) yield { kind: 'a plan hides a loss', detail, assuming };
   }
   if (known.some(({ end }) => bytesAt(end) - bytesAt(stated) > plan.walLostBytes))

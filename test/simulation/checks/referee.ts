@@ -5,13 +5,13 @@ import { type Finding, Findings } from './findings.ts';
 import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge, SCAN_S } from './knowledge.ts';
 import { LastCopies } from './last-copy.ts';
-import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
+import { isStillHollow, seemsRolledBack, unfinishedRescues, unfinishedWork } from './liveness.ts';
 import { isRestartingAll, Removals } from './removals.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
 import { Seals } from './seals.ts';
-import { hasDiskFromBeforeSeeds, hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
+import { beginsAfterPageserver, hasDiskFromBeforeSeeds, hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
 import { UnfencedCopies } from './unfenced.ts';
 
 const INTERVAL_MS = 2_000;
@@ -73,8 +73,10 @@ export class Referee {
         // A compute has begun it again, and nothing shows that the lost disks had no more.
         (timeline.hasEverForked && !timeline.hasAcceptedLoss) ||
         hasDiskFromBeforeSeeds(world, timeline) ||
+        beginsAfterPageserver(world, timeline) ||
         // Until a rescue ends, a compute from before the loss cannot commit on its seeds.
         isUnderWay(rescueOf(world, timeline)) ||
+        seemsRolledBack(world, knowledge, timeline) ||
         isStillHollow(knowledge, timeline),
     );
     if (count <= endangered.length) return;

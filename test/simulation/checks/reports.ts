@@ -13,6 +13,7 @@ import { Lately } from './spell.ts';
 import {
   describeReplicas,
   hasAllData,
+  hasDiskFromBeforeSeeds,
   hasEnoughWitnesses,
   hasLeftovers,
   isHealthy,
@@ -90,7 +91,7 @@ export class Reports {
       };
     }
     this.wasRightlySafe = isCalm && resources.saysSafe;
-    this.isDataUntouched &&= neon.liveTimelines.every((each) => hasAllData(world, each));
+    this.isDataUntouched &&= isUntouched(world);
     this.isDataUntouched ||= this.wasRightlySafe;
     this.isDataUntouched &&= !neon.timelines.some((each) => each.isWantedAgain);
   }
@@ -104,7 +105,7 @@ export class Reports {
   *ofReason(reason: unknown, message: unknown): Generator<Finding> {
     if (!this.isDataUntouched || !DATA_LOSS.has(reason)) return;
     // The loss may be younger than the last check.
-    if (!this.world.neon.liveTimelines.every((each) => hasAllData(this.world, each))) return;
+    if (!isUntouched(this.world)) return;
     const assuming = premisesOfCalm(this.world, this.knowledge);
     yield { kind: `${String(reason)} though no data is lost`, detail: String(message), assuming };
   }
@@ -123,7 +124,11 @@ export class Reports {
           endsBeforeSeeds(world, timeline, id));
       // `isGivenUp` follows the status only at the next periodic check, which also judges whether the retirement was right.
       const isRetired = timeline.isGivenUp || rescueOf(world, timeline)?.phase === 'Retired';
-      if (isRetired || (isRepair && (isRescued || cannotElect(world, timeline, id)))) continue;
+      if (
+        isRetired ||
+        (isRepair && (isRescued || cannotElect(world, timeline, id) || beginsAlone(world, timeline, id)))
+      )
+        continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
@@ -288,6 +293,19 @@ function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): 
     (setup.generations === 'Everywhere' || !isMajority(timeline.members, isOpen)) &&
     !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
   );
+}
+
+/** No compute streams to replicas whose term histories begin differently, so this one is in no majority that could commit. */
+function beginsAlone({ neon }: World, timeline: Timeline, id: number): boolean {
+  const startOn = (each: number) => neon.safekeeper(each).replica(timeline)?.log.history[0]?.start;
+  const begins = timeline.members.filter((each) => startOn(each) !== undefined);
+  const alike = begins.filter((each) => startOn(each) === startOn(id));
+  return alike.length < begins.length && !isMajority(timeline.members, (each) => alike.includes(each));
+}
+
+/** A disk from before a rescue's seeds has lost its seed, even if nothing was committed on that. */
+function isUntouched(world: World): boolean {
+  return world.neon.liveTimelines.every((each) => hasAllData(world, each) && !hasDiskFromBeforeSeeds(world, each));
 }
 
 function votesHonestlyOrNever(safekeeper: Safekeeper, timeline: Timeline): boolean {

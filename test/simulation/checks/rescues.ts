@@ -91,9 +91,7 @@ export class RescueChecks {
         !this.doShardsStayApart(timeline)
       )
         yield {
-          kind: hasNotEnded(rescueOf(world, timeline))
-            ? 'a rescue ends in its last resort'
-            : 'a sound timeline is retired',
+          kind: isLastResort(world, timeline) ? 'a rescue ends in its last resort' : 'a sound timeline is retired',
           detail: resources.describe(timeline),
         };
       timeline.isGivenUp = isRetired;
@@ -294,8 +292,12 @@ export class RescueChecks {
   }
 }
 
-/** Whether a person has retired the timeline because its rescue had lasted for 15 minutes. */
-function hasNotEnded(entry: RescueEntry | undefined): boolean {
+/** Whether the rescue had lasted for 15 minutes, or its plan has said that it skips the remote WAL that a shard lacks. */
+function isLastResort(world: World, timeline: Timeline): boolean {
+  const entry = rescueOf(world, timeline);
+  const { memory } = world.pageserver!.of(timeline);
+  const isAhead = (id: number) => (world.neon.safekeeper(id).replica(timeline)?.commit ?? 0) > memory;
+  if (entry?.refusal === 'ShardsDiffer') return entry.skipsRemoteWal === true && !timeline.members.some(isAhead);
   return (
     entry?.refusal === undefined && Date.parse(entry?.since ?? '') - Date.parse(entry?.startedAt ?? '') >= 15 * 60_000
   );

@@ -72,7 +72,8 @@ export class Safety {
           (recovery?.mode === 'Propose' && (isAgreed || isUnderWay(rescueOf(world, timeline))));
         spells.track(`${timeline.name} may not go to ${id}`, isPaused || !isAllowed);
       }
-      const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
+      const { cutOffFrom = [], delayedTo = [] } = timeline.compute ?? {};
+      const isStuck = spells.track(`${timeline.name} is cut`, cutOffFrom.length + delayedTo.length > 0) >= STUCK_S;
       const { suspects, doubted } = this.knowledge.of(timeline);
       const isSuspect = suspects.length + doubted.length > 0 || isUnderWay(rescueOf(world, timeline));
       const isComplete = hasAllData(world, timeline) && !hasDiskFromBeforeSeeds(world, timeline);
@@ -210,11 +211,15 @@ export class Safety {
           start?.get(timeline) ?? { 'No vote without history': start !== undefined && world.protection !== undefined }
         );
       });
+    const rescue = rescueOf(world, timeline);
+    const hasOldWal = (id: number) =>
+      (world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0) > parsePosition(rescue!.lsn);
+    const hasGoneVoter = isUnderWay(rescue) && voters.some((id) => rescue!.absent.includes(id) && hasOldWal(id));
     const broken = premises.flatMap((each) => Object.entries(each).filter(([, holds]) => !holds));
     yield {
       kind: 'acknowledged commits are lost',
       detail: `${voters.join()} elect a leader of ${describeReplicas(world, timeline)}`,
-      assuming: Object.fromEntries(broken),
+      assuming: { ...Object.fromEntries(broken), 'Gone is gone': !hasGoneVoter },
     };
   }
 

@@ -39,8 +39,15 @@ export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boo
   const starts = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? []);
   // Nobody knows what was committed on seeds that are all gone.
   const replicas = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
-  const areAllOld = replicas.length > 0 && replicas.every(({ start = 0 }) => start < timeline.seededAt);
+  const newStart = Math.max(timeline.seededAt, timeline.acceptedStart);
+  const areAllOld = replicas.length > 0 && replicas.every(({ start = 0 }) => start < newStart);
   return timeline.hasAcceptedLoss && (new Set(starts).size > 1 || areAllOld);
+}
+
+/** The pageserver has lost the WAL before the start of all replicas, and so can read none of them. */
+export function beginsAfterPageserver({ neon, pageserver }: World, timeline: Timeline): boolean {
+  const starts = timeline.members.map((id) => neon.safekeeper(id).replica(timeline)?.start ?? 0);
+  return pageserver !== undefined && Math.min(...starts) > pageserver.of(timeline).memory;
 }
 
 /** A compute has begun it again on empty replicas. Even if that has lost nothing, nobody can know it, so a person has to decide. */

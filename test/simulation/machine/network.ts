@@ -45,6 +45,8 @@ export class Network {
   /** The share of messages that is lost, and the share that is late. */
   readonly faults = { lost: 0, late: 0 };
   hasSlowDigests = false;
+  /** Speaks another protocol than HTTP, whose messages `post` carries. */
+  connectBeside: ((post: (path: string, body: string) => Promise<Response>) => object) | undefined;
   /** Told of each request when its server has handled it. */
   readonly observers = new Set<(request: HttpRequest, reply: Reply) => void>();
   /** Scripts may put something in front of a server. */
@@ -74,7 +76,12 @@ export class Network {
       return { status, headers, body: open?.(signal) ?? Object.assign(chunksOf(text), { destroy: () => undefined }) };
     };
     const close = async () => undefined;
-    return { request, stream, close, [Symbol.asyncDispose]: close };
+    const connectBeside = async (origin: string, _port: number, signal: AbortSignal) => {
+      const post = (path: string, body: string) =>
+        request({ method: 'POST', url: origin + path, body, timeoutMs: KEEPALIVE_MS }, signal);
+      return this.connectBeside && { reader: this.connectBeside(post), token: undefined };
+    };
+    return { request, stream, connectBeside, close, [Symbol.asyncDispose]: close };
   }
 
   private exchange(sent: HttpRequest, signal: AbortSignal): Promise<Response & HttpResponse> {

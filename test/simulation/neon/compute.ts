@@ -44,6 +44,8 @@ export class Compute {
   /** Each one after the first is a pause of commits. */
   elections = 0;
   readonly connections = new Map<number, Connection>();
+  /** Called when the leader first commits, or cuts acknowledged WAL off a replica. */
+  protected onFirstEffect: (() => unknown) | undefined;
   private membership = NO_MEMBERSHIP;
   protected readonly neon: Neon;
   protected readonly timeline: Timeline;
@@ -154,6 +156,7 @@ export class Compute {
       replica.term = term;
       const from = this.streamFrom(replica, log);
       if (from === undefined) continue;
+      if (this.onFirstEffect && from < this.timeline.heldIn(replica.log)) this.takeEffect();
       if (from < replica.log.end) this.neon.emit('truncation', this.timeline, this.neon.safekeeper(id), leader.log);
       replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
       sendHorizon(leader, replica);
@@ -163,6 +166,11 @@ export class Compute {
     }
   }
 
+  private takeEffect(): void {
+    this.onFirstEffect?.();
+    this.onFirstEffect = undefined;
+  }
+
   private commit(leader: Leader): void {
     const { membership, log, acks } = leader;
     const { timeline } = this;
@@ -170,6 +178,7 @@ export class Compute {
     const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
     // As in Raft, a leader commits only by a record of its own.
     if (commit <= log.history.at(-1)!.start) return;
+    this.takeEffect();
     if (this.isGivenUp) timeline.furthestCommit = Math.max(timeline.furthestCommit, commit);
     else timeline.acknowledge(prefixOf(log, commit));
     for (const [id, ack] of this.isGivenUp ? [] : acks) {

@@ -14,6 +14,9 @@ export interface NeonOptions {
   readonly savesAtOnce?: boolean;
   readonly hidesStarved?: boolean;
   readonly hidesBytes?: boolean;
+  readonly forgetsPrevious?: boolean;
+  /** For scripts: each timeline is in a tenant of its own. The pageserver then has neither shards nor branches. */
+  readonly hasOwnTenants?: boolean;
   /** `OnSafekeepers`: timelines have them, but `neon.safekeepers` of computes does not begin with `g#N:`. */
   readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';
   /** From before June 2025: they never say "deleted", and a pull overrides a deletion. */
@@ -132,6 +135,7 @@ export class Neon extends EventEmitter<Events> {
   createTimeline(members: readonly number[], number = this.timelines.length + 1): Timeline {
     const generation = this.options.generations === 'None' ? 0 : 1;
     const timeline = new Timeline(number, { generation, members });
+    if (this.options.hasOwnTenants) timeline.tenantId = timeline.id;
     const membership = generation === 0 ? NO_MEMBERSHIP : timeline.membership;
     const horizon = members.every(this.isReachable) ? 1 : 0;
     for (const id of members.filter(this.isReachable)) {

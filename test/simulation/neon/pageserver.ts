@@ -15,6 +15,8 @@ const SECOND_SHARD_UPLOAD_MS = 7_000;
 interface Position {
   memory: number;
   uploaded: number;
+  /** See `Setup.forgetsPrevious`. */
+  lacksPrevious?: boolean;
   /** From which it has last taken WAL. */
   log: Log;
   /** For each record up to `memory`, the first at index 1. */
@@ -23,7 +25,7 @@ interface Position {
   readonly second?: Position | undefined;
 }
 
-/** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
+/** One pageserver, usually with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
 export class Pageserver {
   isDown = false;
   isSharded = false;
@@ -35,6 +37,7 @@ export class Pageserver {
   readonly corrupted = new Set<Timeline>();
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
+  readonly otherTimeouts = new Map<string, string | undefined>();
   /** For each branch, its ancestor and the branch point. */
   private readonly ancestors = new Map<Timeline, readonly [Timeline, number, author: object | undefined]>();
   /** Timelines that were deleted on it alone. */
@@ -43,6 +46,8 @@ export class Pageserver {
   readonly archived = new Set<Timeline>();
   /** When an author has committed each position. That is in the record, however late it is taken. */
   private readonly commitTimesMs = new Map<object, number[]>();
+  /** For the terms of `hasMissedWal`: when the process had started that missed them. */
+  private readonly missed = new WeakMap<object, number>();
   private startedMs: number;
   private readonly neon: Neon;
   private readonly positions = new Map<Timeline, Position>();
@@ -53,10 +58,17 @@ export class Pageserver {
     this.startedMs = neon.time.wallMs;
     neon.pageserver = this;
     neon.time.every(500, () => {
-      for (const { acknowledged } of neon.liveTimelines) this.stamp(acknowledged);
+      for (const { acknowledged } of neon.liveTimelines) {
+        const last = acknowledged.history.at(-1);
+        if (last && !this.missed.has(last)) this.missed.set(last, this.takesNoWal ? this.startedMs : NaN);
+        this.stamp(acknowledged);
+      }
       this.ingest();
     });
-    neon.time.every(HOUSEKEEPING_MS, () => !this.isDown && this.checkpointTimeout?.startsWith('1s') && this.upload());
+    neon.time.every(
+      HOUSEKEEPING_MS,
+      () => !this.isDown && this.upload(({ tenantId }) => this.timeoutOf(tenantId)?.startsWith('1s')),
+    );
   }
 
   /** The second shard has more data, so it uploads by itself. After a crash it is ahead of the first. */
@@ -126,9 +138,29 @@ export class Pageserver {
     return !ancestor.hasEverForked && 2 * having.length > logs.length;
   }
 
-  upload(): void {
-    for (const timeline of this.positions.keys())
-      for (const position of this.hasData(timeline) ? this.shardsOf(timeline) : []) position.uploaded = position.memory;
+  upload(isDue: (timeline: Timeline) => unknown = () => true): void {
+    for (const timeline of this.positions.keys()) {
+      if (!isDue(timeline) || !this.hasData(timeline)) continue;
+      const first = this.of(timeline);
+      const isNews = first.memory > first.uploaded;
+      for (const position of this.shardsOf(timeline)) position.uploaded = position.memory;
+      if (!isNews || !this.neon.options.forgetsPrevious) continue;
+      // More WAL may arrive while a layer is written.
+      for (let count = 0; count < 3; count++) this.neon.advance();
+      this.ingest();
+      first.lacksPrevious = first.memory > first.uploaded;
+    }
+  }
+
+  /** Whether the last election, and so all commits since, fell into a time in which it ran, but got no WAL. */
+  hasMissedWal(timeline: Timeline): boolean {
+    const last = timeline.acknowledged.history.at(-1)!;
+    return this.missed.get(last) === this.startedMs && this.of(timeline).memory === last.start;
+  }
+
+  isStartable(timeline: Timeline): boolean {
+    const { memory, uploaded, lacksPrevious } = this.of(timeline);
+    return !lacksPrevious || memory > uploaded;
   }
 
   /** False if it has only a record without data since its upload. It uploads such a record only if the tenant is sharded. */
@@ -168,13 +200,14 @@ export class Pageserver {
 
   readonly serve: Server = ({ method, path: sent, query, body = '' }) => {
     if (this.isDown) return 'Dropped';
-    const tenant = `/v1/tenant/${TENANT_ID}`;
-    const ids = this.isSharded ? [`${TENANT_ID}-0002`, `${TENANT_ID}-0102`] : [TENANT_ID];
-    const shard = ids.findIndex((id) => sent.includes(id));
+    const tenantId = /[0-9a-f]{32}/.exec(sent + body)?.[0];
+    const tenant = `/v1/tenant/${tenantId}`;
+    const shard = Number(sent.includes('-0102'));
     const path = sent.replace(/-0[01]02/, '');
-    if (path === '/v1/tenant') return json(ids.map((id) => ({ id, generation: 1, state: { slug: 'Active' } })));
+    if (path === '/v1/tenant')
+      return json(this.shardIds().map((id) => ({ id, generation: 1, state: { slug: 'Active' } })));
     if (path === `${tenant}/timeline`)
-      return { ...json(this.listed().map((each) => this.infoOf(each, shard))), headers: this.headers };
+      return { ...json(this.listed(tenantId).map((each) => this.infoOf(each, shard))), headers: this.headers };
     if (path === `${tenant}/timeline_and_offloaded`) {
       const infos = [...this.archived].map((each) => this.infoOf(each));
       return json({
@@ -184,19 +217,32 @@ export class Pageserver {
     if (path.endsWith('/get_timestamp_of_lsn'))
       return this.timeOf(this.neon.timeline(path.split('/').at(-2))!, parsePosition(query.slice('lsn='.length)));
     if (path === `${tenant}/config`)
-      return json({ tenant_specific_overrides: { checkpoint_timeout: this.checkpointTimeout } });
+      return json({ tenant_specific_overrides: { checkpoint_timeout: this.timeoutOf(tenantId!) } });
     if (path.endsWith('/layer'))
       return json({ in_memory_layers: this.hasData(this.neon.timeline(path.split('/').at(-2))!) ? [{}] : [] });
     if (path === `${tenant}/reset`) return json(this.dropMemory() ?? null);
     if (method !== 'PATCH' || path !== '/v1/tenant/config')
       return method === 'GET' ? NO_ROUTE : refusal(400, 'unexpected');
-    this.checkpointTimeout = JSON.parse(body).checkpoint_timeout ?? undefined;
+    const timeout = JSON.parse(body).checkpoint_timeout ?? undefined;
+    if (tenantId === TENANT_ID) this.checkpointTimeout = timeout;
+    else this.otherTimeouts.set(tenantId!, timeout);
     return json(null);
   };
 
+  private timeoutOf(tenantId: string): string | undefined {
+    return tenantId === TENANT_ID ? this.checkpointTimeout : this.otherTimeouts.get(tenantId);
+  }
+
+  private shardIds(): string[] {
+    if (this.neon.options.hasOwnTenants) return this.neon.timelines.map(({ tenantId }) => tenantId);
+    return this.isSharded ? [`${TENANT_ID}-0002`, `${TENANT_ID}-0102`] : [TENANT_ID];
+  }
+
   /** With the branches that no safekeeper has yet. */
-  private listed(): Timeline[] {
-    const all = new Set([...this.neon.timelines, ...this.ancestors.keys()]);
+  private listed(tenantId: string | undefined): Timeline[] {
+    const all = new Set(
+      [...this.neon.timelines, ...this.ancestors.keys()].filter((each) => each.tenantId === tenantId),
+    );
     return [...all].filter((each) => !each.isDeleted && !this.deleted.has(each) && !this.archived.has(each));
   }
 
@@ -245,7 +291,7 @@ export class Pageserver {
       timeline_id: timeline.id,
       state: 'Active',
       last_record_lsn: formatPosition(memory),
-      prev_record_lsn: formatPosition(memory - 1),
+      prev_record_lsn: shard > 0 || this.isStartable(timeline) ? formatPosition(memory - 1) : '0/0',
       disk_consistent_lsn: formatPosition(uploaded),
       remote_consistent_lsn: formatPosition(uploaded),
       pg_version: 17,

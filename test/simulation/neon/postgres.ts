@@ -2,6 +2,8 @@ import { Compute } from './compute.ts';
 import { type Author, authorAt, continueIn, compareLogs, lastTermOf, type Log, prefixOf } from './log.ts';
 import type { Replica } from './safekeeper.ts';
 
+const [FAILED_START_MS, START_AGAIN_MS] = [2_500, 10_000];
+
 /**
  * A compute as it behaves when the quorum is lost: its WAL outlives its walproposer, it has none from before its start, and it
  * panics when it is elected with the log of another.
@@ -15,7 +17,7 @@ export class Postgres extends Compute {
   private lastElected: number | undefined;
 
   hasWalFrom(position: number): boolean {
-    return this.startedAt !== undefined && this.startedAt <= position;
+    return this.author !== undefined && this.startedAt! <= position;
   }
 
   protected override takeOver(term: number, voters: readonly Replica[], ids: readonly number[]): Log | undefined {
@@ -34,14 +36,32 @@ export class Postgres extends Compute {
       this.timeline.compute = undefined;
       return undefined;
     }
+    if (this.startedAt === undefined && best.end === ingested?.memory && !neon.pageserver!.isStartable(timeline))
+      return this.failToStart(continueIn(term, best));
     this.startedAt ??= best.end;
     // Without WAL on its voters it has only the pageserver's base backup.
     this.author ??= { previous: authorAt(best, best.end) ?? ingested?.authors[best.end] };
     this.lastElected = term;
     this.end = Math.max(this.end, best.end);
     const log = prefixOf(continueIn(term, best, this.author), this.end);
-    if (timeline.heldIn(log) < timeline.acknowledged.end) neon.loseCommits(timeline, ids);
+    const lose = () => timeline.heldIn(log) < timeline.acknowledged.end && neon.loseCommits(timeline, ids);
+    // A relay takes no WAL from it, so such an election alone replaces nothing.
+    this.onFirstEffect = voters.some(isRelay) ? lose : undefined;
+    if (this.onFirstEffect === undefined) lose();
     if (best !== voted) timeline.hasEverForked = true;
+    return log;
+  }
+
+  /** Its election reaches the safekeepers, but it writes nothing. Another compute tries again. */
+  private failToStart(log: Log): Log {
+    const { neon, timeline } = this;
+    this.uncommittedMax = -Infinity;
+    this.startedAt = log.end;
+    neon.time.after(FAILED_START_MS, () => {
+      this.cutOffFrom = timeline.computeList;
+      this.restart();
+    });
+    neon.time.after(START_AGAIN_MS, () => timeline.compute === this && neon.startCompute(timeline));
     return log;
   }
 
@@ -68,4 +88,8 @@ export class Postgres extends Compute {
     replica.log = prefixOf(log, from);
     return undefined;
   }
+}
+
+function isRelay({ log, start = 0 }: Replica): boolean {
+  return log.end > start && lastTermOf(log) === 0;
 }

@@ -5,6 +5,7 @@ import type { Neon } from './neon.ts';
 import { adopt, type Process, type Replica, type Safekeeper, seedReplica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
 import { digestOfByte, fingerprintOf } from './wal-bytes.ts';
+import { acceptPush } from './wal-push.ts';
 import {
   bytesAt,
   describeMembership,
@@ -86,7 +87,7 @@ export class SafekeeperApi {
     if (replica === undefined) {
       return refusal(
         404,
-        `NotFound: timeline ${TENANT_ID}/${id} ${this.saysDeleted(timeline) ? 'deleted' : 'not found'}`,
+        `NotFound: timeline ${timeline.tenantId}/${id} ${this.saysDeleted(timeline) ? 'deleted' : 'not found'}`,
       );
     }
     switch (action) {
@@ -103,6 +104,8 @@ export class SafekeeperApi {
           : refusal(500, 'WAL segment is not found');
       case 'control_file':
         return this.patch(replica, JSON.parse(body).updates);
+      case 'wal_push':
+        return acceptPush(neon, timeline, replica, JSON.parse(body));
       case 'checkpoint':
         replica.saved = undefined;
         return json(null);
@@ -145,7 +148,8 @@ export class SafekeeperApi {
   private dump(only: string | null): Response {
     const chosen = this.loaded.filter(([{ id }]) => id === (only ?? id));
     const timelines = chosen.map(([timeline, replica]) => dumpJson(timeline, this.safekeeper, replica));
-    return json({ timelines, timelines_count: this.loaded.length, config: { workdir: '/data' } });
+    const config = { workdir: '/data', ...(this.neon.options.forgetsPrevious && { listen_pg_addr: '0.0.0.0:5454' }) };
+    return json({ timelines, timelines_count: this.loaded.length, config });
   }
 
   private bumpTerm(timeline: Timeline, replica: Replica, term: number): Response {
@@ -198,11 +202,11 @@ export class SafekeeperApi {
   /** From the first of `http_hosts`: the product never leaves the choice to the safekeeper. */
   private async pull(request: Request): Promise<Reply> {
     const { neon, safekeeper: recipient } = this;
-    const { timeline_id, http_hosts: hosts, ...rest } = JSON.parse(request.body ?? '');
+    const { tenant_id, timeline_id, http_hosts: hosts, ...rest } = JSON.parse(request.body ?? '');
     const [host, mconf] = [hosts[0], this.isBeforeGenerations ? undefined : rest.mconf];
     const timeline = neon.timeline(timeline_id)!;
     const membership = mconf ? parseMembership(mconf) : NO_MEMBERSHIP;
-    const name = `Timeline ${TENANT_ID}/${timeline_id}`;
+    const name = `Timeline ${tenant_id}/${timeline_id}`;
     if (mconf && !allOf(membership).includes(recipient.id)) {
       const what = `refused to pull timeline with ${describeMembership(membership)}`;
       return refusal(400, `"${what}, node ${recipient.id} is not member of it"`);

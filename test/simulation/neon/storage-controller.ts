@@ -38,6 +38,8 @@ type Procedure = Generator<undefined, Response>;
 /** Neon's storage controller (storage_controller/src/service/safekeeper_service.rs). */
 export class StorageController {
   isUp = true;
+  /** What becomes of requests while it is down. A dead machine drops them. */
+  refusal: 'Reset' | 'Dropped' = 'Reset';
   /** It drops a detached tenant from its memory, and then responds as for one that does not exist. */
   isTenantDetached = false;
   /** What the next migrations meet, one each. */
@@ -52,7 +54,7 @@ export class StorageController {
   }
 
   readonly serve: Server = (request) => {
-    if (!this.isUp) return 'Reset';
+    if (!this.isUp) return this.refusal;
     const { pageserver } = this.neon;
     if (pageserver?.isSharded && request.path.endsWith('/config')) return pageserver.serve(request);
     if (/\/timeline(_and_offloaded)?$/.test(request.path)) return this.listTimelines(request.path);

@@ -13,6 +13,7 @@ export function timelineId(number: number): string {
 export class Timeline {
   readonly id: string;
   readonly name: string;
+  tenantId = TENANT_ID;
   /** Where it belongs. With generation 0 only people know that. */
   membership: Membership;
   /** `neon.safekeepers` of its computes. */

@@ -3,7 +3,7 @@ import { json, type Response } from '../machine/network.ts';
 import { lastTermOf } from './log.ts';
 import type { Membership } from './membership.ts';
 import type { Replica, Safekeeper } from './safekeeper.ts';
-import { TENANT_ID, type Timeline } from './timeline.ts';
+import type { Timeline } from './timeline.ts';
 
 // The JSON of Neon's HTTP APIs. recorded-responses.test.ts compares it with that of real safekeepers.
 
@@ -40,8 +40,8 @@ export function parsePosition(text: string): number {
   return positionAt(Number(parseLsn(text)));
 }
 
-export function idsOf({ id }: Timeline) {
-  return { tenant_id: TENANT_ID, timeline_id: id };
+export function idsOf({ id, tenantId }: Timeline) {
+  return { tenant_id: tenantId, timeline_id: id };
 }
 
 export function parseMembership({ generation, members, new_members }: WireMembership): Membership {
@@ -85,7 +85,9 @@ export function dumpJson(timeline: Timeline, safekeeper: Host, replica: Replica)
     control_file: {
       mconf: membershipJson(replica.membership),
       acceptor_state: { term: replica.term, term_history: [] },
+      ...idsOf(timeline),
       server: SERVER,
+      proposer_uuid: '0'.repeat(32),
       ...stored,
       peer_horizon_lsn: positionsOf({ ...replica, horizon: replica.savedHorizon ?? replica.horizon }).peer_horizon_lsn,
       partial_backup: { segments: [] },
@@ -95,6 +97,7 @@ export function dumpJson(timeline: Timeline, safekeeper: Host, replica: Replica)
     memory: {
       num_computes: timeline.connectionsTo(safekeeper).length,
       last_removed_segno: 0,
+      walsenders: [],
       mem_state: { commit_lsn, backup_lsn, peer_horizon_lsn, remote_consistent_lsn },
       flush_lsn,
     },

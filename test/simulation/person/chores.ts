@@ -96,7 +96,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ),
   },
   'moves the directory away in its pod': {
-    words: /keep the pod and move the directory while only its container is stopped/,
+    words: /keep the pod and move the replica's directory into quarantine. while the safekeeper's container is stopped/,
     applies: hasTimeline,
     ...forEach(
       (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), restartInPlace(world, each)),
@@ -172,7 +172,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach((world, each) => world.orderStart(each)),
   },
   'starts a compute': {
-    words: /no compute is connected. Start one/,
+    words: /no compute is connected. Start one|starting one if none runs/,
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
     perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },

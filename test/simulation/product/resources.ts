@@ -10,7 +10,7 @@ import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/res
 import { findCondition } from '../../../src/kube/reporting/conditions.ts';
 import type { Kubernetes } from '../machine/kubernetes.ts';
 import { allowsEviction } from '../machine/pods.ts';
-import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
+import type { Timeline } from '../neon/timeline.ts';
 
 const NAME = 'main';
 
@@ -66,7 +66,7 @@ export class Resources {
   editObject(timeline: Timeline, spec: object): void {
     const { plural, kind } = TIMELINE_RESOURCE;
     const name = nameOf(timeline);
-    const identity = { clusterRef: { name: NAME }, tenantId: TENANT_ID, timelineId: timeline.id };
+    const identity = { clusterRef: { name: NAME }, tenantId: timeline.tenantId, timelineId: timeline.id };
     this.kubernetes.patch(plural, name, {
       apiVersion: API_VERSION,
       kind,
@@ -102,6 +102,6 @@ export class Resources {
   }
 }
 
-function nameOf({ id }: Timeline): string {
-  return timelineObjectName(NAME, { tenantId: TENANT_ID, timelineId: id });
+function nameOf({ id, tenantId }: Timeline): string {
+  return timelineObjectName(NAME, { tenantId, timelineId: id });
 }

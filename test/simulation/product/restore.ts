@@ -33,7 +33,7 @@ import {
   setAsideOf,
   setCopies,
 } from '../neon/safekeeper.ts';
-import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
+import type { Timeline } from '../neon/timeline.ts';
 import { positionAt, statusJson } from '../neon/wire.ts';
 import { type Host, loggerOf } from './host.ts';
 
@@ -278,7 +278,7 @@ export class Restore {
       statusOf: async (id) =>
         safekeeper.replica(timelineOf(id)) && toReplicaStatus(statusOf(timelineOf(id), safekeeper)),
       listSetAside: async () =>
-        new Set(neon.timelines.filter((each) => setAsideOf(disk, each)).map(({ id }) => `${TENANT_ID}/${id}`)),
+        new Set(neon.timelines.filter((each) => setAsideOf(disk, each)).map(({ id, tenantId }) => `${tenantId}/${id}`)),
       findSetAside: async (id) => {
         const [timeline, replica] = [timelineOf(id), setAsideOf(disk, timelineOf(id))];
         if (replica === undefined || replica.isCorrupt) return undefined;
@@ -384,8 +384,8 @@ function replace(safekeeper: Safekeeper, timeline: Timeline, replica: Replica): 
   safekeeper.install(timeline, replica);
 }
 
-function idOf({ id }: Timeline): TenantTimelineId {
-  return { tenantId: TENANT_ID, timelineId: id } as TenantTimelineId;
+function idOf({ id, tenantId }: Timeline): TenantTimelineId {
+  return { tenantId, timelineId: id } as TenantTimelineId;
 }
 
 function statusOf(timeline: Timeline, safekeeper: Safekeeper, replica = safekeeper.disk.get(timeline)!) {

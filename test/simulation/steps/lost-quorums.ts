@@ -1,12 +1,12 @@
 import { annotations } from '../../../src/api/names.ts';
 import { ROUND_S, STORE_S } from '../checks/record.ts';
-import { rescueOf } from '../checks/truth.ts';
+import { isUnderWay, rescueOf } from '../checks/truth.ts';
 import { prefixOf } from '../neon/log.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Actions, Target } from './action.ts';
-import { shuffle } from './machines.ts';
-import { awaitPlans } from './rescues.ts';
+import { killNeighbours, shuffle } from './machines.ts';
+import { agreeTo, awaitPlans } from './rescues.ts';
 
 const SEGMENT_RECORDS = 256;
 
@@ -35,6 +35,53 @@ export const LOST_QUORUM_ACTIONS = {
     for (const replica of level) Object.assign(replica, { log, commit: log.end });
     Object.assign(timeline, { emptyRecord: log, furthestCommit: Math.max(timeline.furthestCommit, log.end) });
     return `${timeline.name} goes idle, and its last record has no data`;
+  },
+
+  /** The pageserver goes back to an upload that it has made while the computes wrote. */
+  async uploadAndDie(world, { pick }) {
+    if (world.pageserver?.isDown !== false) return;
+    world.pageserver.upload();
+    await world.pass(pick([0, 2, 10]));
+    const victims = killNeighbours(world, pick, pick([true, true, false]));
+    world.pageserver.crash();
+    const losses = wipeMajority(world, pick);
+    for (const { start } of victims) start();
+    return `the pageserver uploads and crashes; ${losses}; back are ${victims.map(({ name }) => name).join(', ')}`;
+  },
+
+  /** That phase lasts for seconds, so the next step would hardly ever meet it by chance. */
+  async untilAppending(world) {
+    const phases = () =>
+      world.neon.liveTimelines
+        .map((each) => rescueOf(world, each))
+        .filter(isUnderWay)
+        .map((each) => each!.phase);
+    for (let tenths = 0; tenths < 900 && phases().length > 0 && !phases().includes('Appending'); tenths++)
+      await world.pass(0.1);
+    return phases().includes('Appending') ? 'a rescue is about to write its record' : undefined;
+  },
+
+  /** A person has declared the only intact disk gone, and its node comes back after all. */
+  async returnDuringRescue(world, { safekeeper, pick }) {
+    const { neon, inService } = world;
+    const computes = neon.liveTimelines.flatMap(({ compute }) => compute ?? []);
+    for (const compute of computes) compute.delayedTo = pick([[], [safekeeper.id]]);
+    for (const timeline of neon.liveTimelines) write(timeline, pick([0, 0, 300]));
+    await world.pass(pick([2, ROUND_S]));
+    const victims = killNeighbours(world, pick, pick([true, false]));
+    for (const compute of computes) compute.delayedTo = [];
+    for (const each of inService) world.deletePod(each);
+    for (const { start } of victims) start();
+    for (const each of inService) if (each !== safekeeper) world.wipe(each);
+    neon.emit('fault');
+    await world.pass(ROUND_S);
+    // Without any holder `restore` waits for a person, and says so.
+    for (const each of inService) if (world.protection && each.initContainer) world.orderStart(each);
+    const decision = agreeTo(world, await awaitPlans(world)) ?? 'nobody decides';
+    const seconds = pick([1, 3, 6, 10, 15, 20, 25, 30, 40, 50, 60, 80]);
+    await world.pass(seconds);
+    world.restart(safekeeper);
+    return `all disks but that of ${safekeeper.id} are lost; ${decision}; ${safekeeper.id} returns ${seconds} s later`;
   },
 
   async deleteLostObject(world, { pick }) {
