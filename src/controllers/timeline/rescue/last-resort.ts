@@ -18,10 +18,11 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // Give no advice here if the rescue is refused permanently, because that refusal comes with its own advice. Give none either if the
-  // timeline has its quorum back, because it then needs no new branch.
-  const hasOtherWay =
-    mayRetire(rescuing?.entry?.refusal) || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
+  // Give no advice here if a refusal already has the command for a branch. Give none either if the timeline has its quorum back, because
+  // it then needs no new branch.
+  const { refusal, command } = rescuing?.entry ?? {};
+  const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
+  const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
   if (hasOtherWay || !isStalled(verdict)) return undefined;
   if (cluster.pageservers === undefined)
     return { kind: 'PageserverNotNamed', hasController: cluster.spec.storageController !== undefined };

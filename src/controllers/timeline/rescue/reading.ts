@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import type { Observed } from '../steps.ts';
@@ -5,7 +6,7 @@ import type { Observed } from '../steps.ts';
 // A rescue takes a step only with a recent position of the pageserver, which is read in the background.
 
 const READING_AGE_MAX_MS = 5_000;
-const POSITIONS = ['lowestLsn', 'highestLsn', 'uploadedLsn'] as const;
+const PLANNED_WITH = ['lowestLsn', 'highestLsn', 'uploadedLsn', 'branches', 'startedMs'] as const;
 export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
 
 export function readPageserver(observed: Observed): PageserverReading | undefined {
@@ -34,5 +35,9 @@ export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverR
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);
   if (later === undefined || later.ageMs < READING_AGE_MAX_MS / 2 || !isRecent(observed, later)) return false;
   const now = later.answer;
-  return now.kind === 'Position' && answer.kind === 'Position' && POSITIONS.every((each) => now[each] === answer[each]);
+  return (
+    now.kind === 'Position' &&
+    answer.kind === 'Position' &&
+    PLANNED_WITH.every((each) => isDeepStrictEqual(now[each], answer[each]))
+  );
 }
