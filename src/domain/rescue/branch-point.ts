@@ -1,6 +1,6 @@
 import type { Baseline } from '../history/baseline.ts';
 import type { Ingested } from '../history/ingested.ts';
-import { type Lsn, minLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { unprovenForkOf } from '../replicas/conflict.ts';
 import { advisedBranchOf } from './branches.ts';
 import type { RescueInput } from './rescue-plan.ts';
@@ -21,7 +21,9 @@ export function branchPointOf(
   if (lowestLsn === highestLsn) return lowestLsn;
   const forkLsn = unprovenForkOf(baseline) ?? lowestLsn;
   const span = baseline?.replacedSpan;
-  const replacedLsn = span !== undefined && lowestLsn <= span.untilLsn ? span.fromLsn : lowestLsn;
+  // The span has only the first replacement. `replacedEndLsn` also covers later ones.
+  const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
+  const replacedLsn = span !== undefined && lowestLsn <= oldEndLsn ? span.fromLsn : lowestLsn;
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
   return [forkLsn, replacedLsn, isLeftBehind ? rescue.lsn : lowestLsn].reduce(minLsn, lowestLsn);
 }
