@@ -300,7 +300,12 @@ function beginsAlone({ neon }: World, timeline: Timeline, id: number): boolean {
   const startOn = (each: number) => neon.safekeeper(each).replica(timeline)?.log.history[0]?.start;
   const begins = timeline.members.filter((each) => startOn(each) !== undefined);
   const alike = begins.filter((each) => startOn(each) === startOn(id));
-  return alike.length < begins.length && !isMajority(timeline.members, (each) => alike.includes(each));
+  // A member with neither a replica nor a seal may get one that fits.
+  const isOpen = ({ disk, seals }: Safekeeper) => !disk.has(timeline) && !seals.has(timeline);
+  return (
+    alike.length < begins.length &&
+    !isMajority(timeline.members, (each) => alike.includes(each) || isOpen(neon.safekeeper(each)))
+  );
 }
 
 /** A disk from before a rescue's seeds has lost its seed, even if nothing was committed on that. */

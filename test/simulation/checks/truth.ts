@@ -2,6 +2,7 @@ import { isMadeByInventory } from '../../../src/api/names.ts';
 import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { compareLogs } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
+import type { Replica } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 
@@ -39,8 +40,9 @@ export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boo
   const starts = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? []);
   // Nobody knows what was committed on seeds that are all gone.
   const replicas = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
-  const newStart = Math.max(timeline.seededAt, timeline.acceptedStart);
-  const areAllOld = replicas.length > 0 && replicas.every(({ start = 0 }) => start < newStart);
+  const isOld = ({ start = 0, log }: Replica) =>
+    start < timeline.seededAt || (log.history[0]?.start ?? Infinity) < timeline.acceptedStart;
+  const areAllOld = replicas.length > 0 && replicas.every(isOld);
   return timeline.hasAcceptedLoss && (new Set(starts).size > 1 || areAllOld);
 }
 

@@ -75,10 +75,11 @@ export const LOST_QUORUM_ACTIONS = {
     for (const each of inService) if (each !== safekeeper) world.wipe(each);
     neon.emit('fault');
     await world.pass(ROUND_S);
-    // Without any holder `restore` waits for a person, and says so.
-    for (const each of inService) if (world.protection && each.initContainer) world.orderStart(each);
-    const decision = agreeTo(world, await awaitPlans(world)) ?? 'nobody decides';
     const seconds = pick([1, 3, 6, 10, 15, 20, 25, 30, 40, 50, 60, 80]);
+    // Without any holder `restore` waits until a person orders the start.
+    const isOrdered = pick([true, false]);
+    for (const each of inService) if (isOrdered && world.protection && each.initContainer) world.orderStart(each);
+    const decision = agreeTo(world, await awaitPlans(world)) ?? 'nobody decides';
     await world.pass(seconds);
     world.restart(safekeeper);
     return `all disks but that of ${safekeeper.id} are lost; ${decision}; ${safekeeper.id} returns ${seconds} s later`;
