@@ -4,7 +4,7 @@ import type { Baseline } from './baseline.ts';
 import { latestOf, type Relation, relate } from './history.ts';
 
 // A `peer_horizon_lsn` past the end of all replicas usually shows that they were rolled back. After a rescue it may instead come from the
-// WAL that was given up ("Horizons of the history that was given up" in docs/internals/rescue.md).
+// WAL that was given up ("Old horizons" in docs/internals/rescue.md).
 
 /**
  * Ignores each `peer_horizon_lsn` that may belong to a history which a rescue gave up, and that no replica of the new history reaches.

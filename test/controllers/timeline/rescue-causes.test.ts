@@ -55,7 +55,7 @@ test('a rescue may have a person pause commits, but not drop a disk that is need
   const advise = (reason: Blocker['reason']) => moveAway(observedWith({ reason, message: 'why', isPassing: true }));
   expect(advise('Needed').action?.kind).toBe('Quarantine');
   expect(advise('DiskNeeded')).toEqual({ problem: expect.stringContaining('must not be restarted yet, because why') });
-  expect(advise('DiskNeeded').problem).toContain('keep the pod and move the directory');
+  expect(advise('DiskNeeded').problem).toContain("keep the pod and move the replica's directory");
 });
 
 test.each([
