@@ -22,8 +22,8 @@ export function deletersOf(
   const said = replicas.flatMap(({ id, state }) => (state === 'Deleted' ? [id] : []));
   const deleters = sortedIds([...said, ...remembered.filter((id) => !hasIt(id))]);
   if (members === undefined) return deleters;
-  const { all, former = [], unseeded = [] } = members;
-  return deleters.filter((id) => (all.includes(id) || former.includes(id)) && !unseeded.includes(id));
+  const { all, former = [], successors = [], unseeded = [] } = members;
+  return deleters.filter((id) => [...all, ...former, ...successors].includes(id) && !unseeded.includes(id));
 }
 
 /**

@@ -63,6 +63,11 @@ export interface Members {
    * safekeepers would still use it.
    */
   readonly former?: readonly SafekeeperId[];
+  /**
+   * The successors of members that `spec.replace` names, but that still run. Such a successor is a member whenever its predecessor does not
+   * respond.
+   */
+  readonly successors?: readonly SafekeeperId[];
 }
 
 export type MemberResolution =

@@ -32,8 +32,11 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
   const replaced = replaceMembers(observation, sources, replacements);
   if (typeof replaced === 'string') return { kind: 'MembersUnknown', message: replaced, remedy: 'CorrectMembers' };
   const resolution = withoutGeneration(replaced.observation, replaced.sources);
-  if (replaced.former.length === 0 || !('members' in resolution)) return resolution;
-  return { ...resolution, members: { ...resolution.members, former: replaced.former } };
+  if (!('members' in resolution)) return resolution;
+  const { former } = replaced;
+  const successors = resolution.members.all.flatMap((id) => replacements.get(id) ?? []);
+  const replacing = { ...(former.length > 0 && { former }), ...(successors.length > 0 && { successors }) };
+  return { ...resolution, members: { ...resolution.members, ...replacing } };
 }
 
 /**
