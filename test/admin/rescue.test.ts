@@ -71,6 +71,21 @@ test('beside a safekeeper that is gone, the command waits for the objects that a
   expect(resultsOf(await rescue(cluster, '--dry-run', '--gone', '3'))).toEqual(['Ready', 'Ready', 'Ready']);
 });
 
+test('the rescue of some timelines is no success while the object of another lost one is not written', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.change(({ neon }) => (neon.timelines[0]!.compute = undefined));
+  await cluster.loseDisks(1, 2);
+  await cluster.pass(90);
+  const { kubernetes } = cluster.world;
+  const list = kubernetes.list.bind(kubernetes);
+  kubernetes.list = (plural) => list(plural).slice(Number(plural === TIMELINE_RESOURCE.plural));
+  const run = await rescue(cluster, '--yes');
+  expect(resultsOf(run)).toEqual(['Rescued', 'Rescued']);
+  expect(run.code).toBe(4);
+  expect(run.errors).toContain('1 more timeline may need a rescue');
+});
+
 test('a plan from before the return of a safekeeper is not shown', async () => {
   await using hour = await beforeWorstHour();
   const { cluster } = hour;

@@ -85,10 +85,12 @@ export async function survey(session: Session, { targets, selector, gone }: Choi
     if (isSettled || !waits || clock.monotonicMs() >= fewest.atMs + SETTLE_MS_MAX) {
       if (timelines.length === 0) await requireMatch(session, selector, all);
       const known = waits ? clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) : [];
+      const unplanned = Math.max(0, unlisted) + listed.length - timelines.length;
+      const others = unplanned === 0 || timelines.length === 0 ? unproven : [noteOnUnplanned(session, unplanned)];
       const restarting = new Map(clusters.map((cluster) => [cluster.metadata.name, restartedIn(cluster)]));
       return {
         timelines,
-        notes: known.length > 0 || !waits ? known : unproven,
+        notes: known.length > 0 || !waits ? known : others,
         restarting,
         automatic: automaticOf(clusters),
       };
@@ -202,6 +204,14 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
     findCondition(status?.conditions, 'Ready')?.reason === 'Observing' ||
     status?.safekeepers?.some(({ waiting }) => waiting === true) === true
   );
+}
+
+/** For timelines that may be lost too, but whose objects the operator has not written or updated in time. */
+function noteOnUnplanned(session: Session, count: number): Note {
+  return {
+    problem: `${countOf(count, 'more timeline')} may need a rescue, but the operator has not reported on ${count === 1 ? 'it' : 'them'} yet. Afterwards, check the status, and run rescue again if the status asks for it.`,
+    command: commandOf({ kind: 'Status' }, session),
+  };
 }
 
 function noteOnWait(session: Session, id: number, pod: string | undefined, dataDirectory: string | undefined): Note {
