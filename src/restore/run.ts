@@ -10,6 +10,7 @@ import { Ownership } from '../recovery/access/ownership.ts';
 import { Peers } from '../recovery/access/peers.ts';
 import { TimelineNames } from '../recovery/access/timeline-names.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import { ControllerWaits } from './controller-waits.ts';
 import type { Debts } from './debts.ts';
 import type { Faults } from './disk-check.ts';
 import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.ts';
@@ -79,6 +80,7 @@ export class Run {
     const readOwnership =
       ownership === undefined ? undefined : (signal: AbortSignal) => ownership.listOf(ownId, signal);
     const source = sourceOf(options, readOwnership);
+    const waits = new ControllerWaits();
     const permits = new Map<SafekeeperId, Semaphore>();
     let claiming: Promise<void> | undefined;
     this.options = options;
@@ -89,7 +91,9 @@ export class Run {
       peers,
       space: localSpace(() => options.diskUsage(options.dataDirectory), clock),
       readOwnership: async (id, question, signal) =>
-        ownership === undefined ? 'NotConfigured' : await ownership.of(ownId, id, -Infinity, signal, question),
+        ownership === undefined
+          ? 'NotConfigured'
+          : await waits.ask(id.tenantId, () => ownership.of(ownId, id, -Infinity, signal, question), signal),
       claimDirectory: () => (claiming ??= options.own.claim(ownId)),
       probes: new Semaphore(PROBES_AT_ONCE),
       permitsOf: (donor) => {

@@ -219,6 +219,11 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     steps: (random) => random.pick<Kind[]>([['uploadAndDie'], ['uploadAndDie', 'rescue', 'untilAppending']]),
   },
   returningSurvivor: { chance: 0.05, suits: hasPageserver, steps: () => ['returnDuringRescue'] },
+  passedOn: {
+    chance: 1,
+    suits: ({ storageController }) => storageController,
+    setup: (random) => ({ asksPageserver: random.pick(['Refused', 'Dropped']) }),
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

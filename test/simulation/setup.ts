@@ -48,6 +48,11 @@ export interface Setup extends NeonOptions {
    * there, until a rescue has written a record through the safekeepers' Postgres port.
    */
   readonly forgetsPrevious: boolean;
+  /**
+   * The storage controller passes a request for a tenant's timelines on to the pageserver. While that is down, the request is refused, or
+   * `Dropped` as by a dead machine; a storage controller that is down then drops requests too. With `Never` it responds by itself.
+   */
+  readonly asksPageserver: 'Never' | 'Refused' | 'Dropped';
   readonly autoRescue: boolean;
   /** Nodes with local volumes, and who creates the pods; needs protection. */
   readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
@@ -95,6 +100,7 @@ export const PLAIN_SETUP: Setup = {
   partialUploadS: 0,
   hasShards: false,
   forgetsPrevious: false,
+  asksPageserver: 'Never',
   autoRescue: false,
   nodes: 'None',
   replacesVolumes: false,

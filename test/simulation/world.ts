@@ -66,7 +66,7 @@ export class World {
     if (setup.hasShards && setup.storageController) this.pageserver?.addShard();
     if (setup.pageserver && setup.remoteWal && setup.partialUploadS > 0)
       this.neon.bucket = new Bucket(this.neon, setup.partialUploadS);
-    this.storageController = new StorageController(this.neon);
+    this.storageController = new StorageController(this.neon, setup);
     this.operator = new Operator(this.hostOf('operator'), 'operator', setup.isProtected);
     this.rival = new Operator(this.hostOf('rival'), 'rival');
     this.protection = setup.isProtected ? new Protection(this) : undefined;

@@ -300,7 +300,7 @@ export class Knowledge {
 /** Whether a member or the storage controller would say so now. */
 export function showsDeletion(world: World, timeline: Timeline): boolean {
   const { setup, storageController } = world;
-  const isAsked = setup.storageController && storageController.isUp && !storageController.isTenantDetached;
+  const isAsked = setup.storageController && storageController.knowsTimelines;
   return isAsked ? timeline.isDeleted : memberShowsDeletion(world, timeline);
 }
 

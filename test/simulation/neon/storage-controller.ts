@@ -1,4 +1,5 @@
 import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } from '../machine/network.ts';
+import type { Setup } from '../setup.ts';
 import { compareLogs } from './log.ts';
 import { allOf, isMajority } from './membership.ts';
 import type { Neon } from './neon.ts';
@@ -11,6 +12,7 @@ export const STORAGE_CONTROLLER_URL = 'http://storage-controller.invalid:1234';
 const NO_QUORUM = refusal(500, 'not enough successful reconciliations to reach quorum size');
 
 const NOT_NOTIFIED = refusal(500, 'failed to notify cplane about safekeeper membership change');
+const NO_PAGESERVER = refusal(503, 'Resource temporarily unavailable: Error sending pageserver API request');
 const DROPPED = refusal(500, 'request was dropped before completing');
 
 /** Where a script lets a migration break off, in the order of its steps. */
@@ -39,7 +41,7 @@ type Procedure = Generator<undefined, Response>;
 export class StorageController {
   isUp = true;
   /** What becomes of requests while it is down. A dead machine drops them. */
-  refusal: 'Reset' | 'Dropped' = 'Reset';
+  refusal: 'Reset' | 'Dropped';
   /** It drops a detached tenant from its memory, and then responds as for one that does not exist. */
   isTenantDetached = false;
   /** What the next migrations meet, one each. */
@@ -48,9 +50,12 @@ export class StorageController {
   isHeld = false;
   private readonly neon: Neon;
   private readonly locked = new Set<Timeline>();
+  private readonly asksPageserver: Setup['asksPageserver'];
 
-  constructor(neon: Neon) {
+  constructor(neon: Neon, { asksPageserver }: Pick<Setup, 'asksPageserver'>) {
     this.neon = neon;
+    this.asksPageserver = asksPageserver;
+    this.refusal = asksPageserver === 'Dropped' ? 'Dropped' : 'Reset';
   }
 
   readonly serve: Server = (request) => {
@@ -85,8 +90,15 @@ export class StorageController {
     }
   }
 
-  private listTimelines(path: string): Response {
+  /** Whether it can say which timelines a tenant has. */
+  get knowsTimelines(): boolean {
+    const isCutOff = this.asksPageserver !== 'Never' && this.neon.pageserver?.isDown === true;
+    return this.isUp && !this.isTenantDetached && !isCutOff;
+  }
+
+  private listTimelines(path: string): Reply {
     if (this.isTenantDetached) return refusal(404, `NotFound: Tenant ${TENANT_ID} not found`);
+    if (!this.knowsTimelines) return this.asksPageserver === 'Dropped' ? 'Dropped' : NO_PAGESERVER;
     const timelines = this.neon.liveTimelines.map(idsOf);
     return json(path.endsWith('offloaded') ? { timelines, offloaded: [] } : timelines);
   }
