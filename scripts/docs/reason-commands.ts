@@ -30,6 +30,7 @@ export const REASON_COMMANDS: Readonly<Partial<Record<Reason, readonly string[]>
   Retired: ['kubectl get skt NAME -o jsonpath={.status.rescue}'],
   TimelineDeleted: ['kubectl delete skt NAME'],
   BranchInDoubt: DETAILS,
+  PageserverHasLastCopy: DETAILS,
   ReplicaHollow: ['kubectl safekeepers repair ID'],
   ReplicaDamaged: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   ReplicaCorrupt: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],

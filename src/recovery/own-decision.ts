@@ -156,6 +156,7 @@ function explainRefusal(
       if (plan.remedy === 'CorrectMembers') return plan.message;
       return "The timeline has no membership configuration, and this safekeeper and its peers are not exactly three. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Run the command once for each set of members.";
     case 'BranchInDoubt':
+    case 'PageserverHasLastCopy':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':
     case 'ReplicaHollow':

@@ -5,7 +5,7 @@ import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { hasBegunAgain, hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
+import { dependsOnPageserver, hasBegunAgain, hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
@@ -178,6 +178,8 @@ class Game {
     const { world, referee } = this;
     const { neon, resources } = world;
     await world.pass(10);
+    // So long an untrue "Safe" has to last, to be one.
+    if (neon.liveTimelines.some((each) => dependsOnPageserver(world, each))) await world.pass(ROUND_S + 5);
     if (!resources.saysSafe) return;
     const timelines = neon.liveTimelines.filter((each) => isHealthy(world, each) && !each.isGivenUp);
     if (timelines.some((each) => each.hasEverForked)) pageserver.upload();

@@ -23,6 +23,7 @@ import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed, wasForgotten } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
+import { judgeUpload } from './pageserver-upload.ts';
 import { isRepairForbidden, judgeRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
@@ -67,7 +68,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const ofReplicas = judgeRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
-  const outcome = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
+  const ofBranches = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
+  const outcome = ofBranches.kind === 'Settled' ? (judgeUpload(observed) ?? ofBranches) : ofBranches;
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),

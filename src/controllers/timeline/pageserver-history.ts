@@ -1,9 +1,8 @@
 import { Failure } from '../../base/failure.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { possibleFork } from '../../domain/replicas/conflict.ts';
-import type { Ingested } from '../../domain/history/ingested.ts';
-import { PAGE_HEADER_BYTES_MAX } from '../../domain/history/history.ts';
-import { INVALID_LSN, SEGMENT_BYTES } from '../../domain/lsn.ts';
+import { dependsOnMemory, type Ingested } from '../../domain/history/ingested.ts';
+import { SEGMENT_BYTES } from '../../domain/lsn.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './pageserver-commits.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -28,7 +27,8 @@ export async function checkPageserverHistory(
   const { lowestLsn, shortfall } = ingested;
   // Read the pageserver's position now, without waiting for the periodic read, if some WAL exists only in the pageserver's memory. A crash
   // of the pageserver would lose that WAL, and the safekeepers' statuses would not show the crash.
-  if (shortfall === undefined && dependsOnMemory(observation, ingested)) positions.read(timeline);
+  const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
+  if (shortfall === undefined && dependsOnMemory(starts, ingested)) positions.read(timeline);
   const { baseline } = record.positions;
   const replicas = answersOf(observation).filter(({ status }) => {
     const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
@@ -51,14 +51,6 @@ export async function checkPageserverHistory(
     isProven ||= isWithin === true && !record.memberFacts.damaged.includes(id);
   }
   return { ...ingested, isWithinRecord: isProven };
-}
-
-/** Whether all replicas begin after the pageserver's last upload, so that only the pageserver's memory has the WAL in between. */
-function dependsOnMemory(observation: Observation, { uploadedLsn = INVALID_LSN }: Ingested): boolean {
-  const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
-  return (
-    uploadedLsn !== INVALID_LSN && starts.length > 0 && starts.every((lsn) => lsn > uploadedLsn + PAGE_HEADER_BYTES_MAX)
-  );
 }
 
 function ignoreFailure(error: unknown): undefined {

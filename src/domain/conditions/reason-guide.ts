@@ -110,6 +110,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
     more: prose`See ${link('branches in doubt', 'lost-timelines.md#branches-in-doubt')}.`,
   },
+  PageserverHasLastCopy: {
+    todo: 'Keep the pageserver running, and write to the timeline once.',
+    more: prose`All replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. It does so within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
+  },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
     more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. To keep computes from creating empty replicas in place of lost ones, make sure that their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,

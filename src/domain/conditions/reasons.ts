@@ -42,6 +42,8 @@ export const REASONS = {
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   Retired: 'The timeline cannot go on under its id, and was given up. It does not block maintenance.',
   BranchInDoubt: 'The timeline may branch off WAL that was given up. Its replicas are healed as usual.',
+  PageserverHasLastCopy:
+    'Some committed WAL exists only in the pageserver’s memory, so a restart of the pageserver would lose it.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it once had.',
   ReplicaDamaged: 'A replica lacks WAL files that it should have, or has wrong bytes in them.',
   ReplicaCorrupt: 'A replica is on its disk, but could not be loaded.',

@@ -1,6 +1,6 @@
 import type { SafekeeperId, TimelineId } from '../ids.ts';
-import type { Lsn } from '../lsn.ts';
-import type { Log } from './history.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
+import { type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 
 // What the pageserver shows of a timeline's history ("The pageserver's position" in docs/internals/histories.md).
 
@@ -50,6 +50,16 @@ export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): bool
 export function hasTakenCommit({ sharedCommit }: Log, position: Lsn, ingested: Ingested | undefined): boolean {
   return (
     sharedCommit?.continuity === 'Yes' && sharedCommit.askedLsn === ingested?.lowestLsn && sharedCommit.lsn >= position
+  );
+}
+
+/**
+ * Whether all replicas begin after the pageserver's last upload, so that only the pageserver's memory has the WAL in between. `starts` has
+ * the LSN at which each replica begins.
+ */
+export function dependsOnMemory(starts: readonly Lsn[], { uploadedLsn = INVALID_LSN }: Ingested): boolean {
+  return (
+    uploadedLsn !== INVALID_LSN && starts.length > 0 && starts.every((lsn) => lsn > uploadedLsn + PAGE_HEADER_BYTES_MAX)
   );
 }
 

@@ -46,6 +46,8 @@ interface Causes {
     readonly keep: { readonly key: string; readonly value: string };
     readonly doubt: BranchDoubt;
   };
+  /** Only the pageserver's memory has the WAL before the start of the replicas. */
+  NotUploaded: object;
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
   ClusterGone: { readonly selector: string };
 }
@@ -132,6 +134,9 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   BranchInDoubt: ({ keep, doubt }) => ({
     text: BRANCH_QUESTIONS[doubt],
     action: { kind: 'AnnotateTimeline', ...keep },
+  }),
+  NotUploaded: () => ({
+    text: 'Keep the pageserver running. Connect to a compute of this timeline, starting one if none runs, and run "SELECT txid_current()". The pageserver then uploads the WAL by itself, by default within ten minutes',
   }),
   ClusterGone: ({ selector }) => ({
     text: 'This command deletes those SafekeeperTimeline objects, but no timeline in Neon',

@@ -92,6 +92,7 @@ export type BlockedReason = Extract<
   | 'ReplicaSealed'
   | 'ReplicaStuck'
   | 'BranchInDoubt'
+  | 'PageserverHasLastCopy'
   | 'GenerationConflict'
   | 'ReplacedSafekeeperRuns'
   | 'RecipientDiskFull'

@@ -11,7 +11,7 @@ import type { Plan, PlanInput } from '../recovery/plan.ts';
 import { isSurvivorDecision } from '../recovery/proposal.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
-import type { Ingested } from '../history/ingested.ts';
+import { dependsOnMemory, type Ingested } from '../history/ingested.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
@@ -277,13 +277,12 @@ export function migrateBaseline(
 
 /**
  * Whether the stored positions agree with the pageserver's position. They agree if the last known WAL of every replica reaches
- * the pageserver's position, and the pageserver has all known commits. The operator then need not read the replicas again to
- * compare them with the pageserver.
+ * the pageserver's position, the pageserver has all known commits, and it has uploaded the WAL before the replicas' start. The operator
+ * then need not read the replicas again to compare them with the pageserver.
  */
-export function isExplained(
-  { baseline, replicas }: Positions,
-  { lowestLsn, highestLsn, branches = [] }: Ingested,
-): boolean {
+export function isExplained({ baseline, replicas }: Positions, ingested: Ingested): boolean {
+  const { lowestLsn, highestLsn, branches = [] } = ingested;
+  if (baseline !== undefined && dependsOnMemory([baseline.startLsn], ingested)) return false;
   const committedLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, highestLsn);
   const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= committedLsn;
   if (baseline !== undefined && baseline.endLsn > highestLsn + PAGE_HEADER_BYTES_MAX) return false;

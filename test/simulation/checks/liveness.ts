@@ -9,6 +9,7 @@ import { premisesOfCalm } from './reports.ts';
 import {
   asksAboutBranch,
   beginsAfterPageserver,
+  dependsOnPageserver,
   describeReplicas,
   hasBegunAgain,
   hasDiskFromBeforeSeeds,
@@ -82,6 +83,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const { degraded = 0 } = resources.status.timelines ?? {};
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
   if (neon.liveTimelines.some((each) => !each.isGivenUp && beginsAfterPageserver(world, each))) return;
+  if (neon.liveTimelines.some((each) => dependsOnPageserver(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
   const laggingCount = neon.liveTimelines.filter((each) => lagsAfterLoss(world, each)).length;

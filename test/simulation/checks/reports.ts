@@ -11,6 +11,7 @@ import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { exposes, ROUND_S } from './record.ts';
 import { Lately } from './spell.ts';
 import {
+  dependsOnPageserver,
   describeReplicas,
   hasAllData,
   hasDiskFromBeforeSeeds,
@@ -80,7 +81,7 @@ export class Reports {
     const isCalm =
       knowledge.watched(
         'calm',
-        neon.liveTimelines.every((each) => isHealthy(world, each)),
+        neon.liveTimelines.every((each) => isHealthy(world, each) && !dependsOnPageserver(world, each)),
       ) > ROUND_S;
     const isStuck = neon.pageserver?.takesNoWal === true && resources.condition('PageserverStuck') === 'True';
     if (isCalm && !isStuck && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {

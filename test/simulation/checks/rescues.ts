@@ -14,7 +14,7 @@ import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
 import { ShardChecks } from './shards.ts';
 import { Lately } from './spell.ts';
-import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
+import { dependsOnPageserver, describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
 /** From these phases on, what the rescue does not keep is given up. */
 const FINAL: ReadonlySet<string> = new Set(['Copying', 'Seeding', 'Resuming', 'Appending', 'Done']);
@@ -114,6 +114,8 @@ export class RescueChecks {
             'A rollback shows': !pageserver.lineOf(timeline).some((each) => each.hasLostCommits),
           },
         };
+      if (knowledge.watched(`${name} is safe in memory`, isClaimed && dependsOnPageserver(world, timeline)) > ROUND_S)
+        yield { kind: '"Safe" though a crash of the pageserver would lose WAL', detail: describeLeft(world, timeline) };
       const starvedS = knowledge.watched(`${name} is safe in vain`, isClaimed && !this.hasQuorum(timeline));
       if (starvedS > (timeline.hasLostCommits ? SWEEP_S : ROUND_S))
         yield {

@@ -52,6 +52,12 @@ export function beginsAfterPageserver({ neon, pageserver }: World, timeline: Tim
   return pageserver !== undefined && Math.min(...starts) > pageserver.of(timeline).memory;
 }
 
+/** The pageserver alone has the WAL between its last upload and the start of all replicas, so its crash would break the timeline. */
+export function dependsOnPageserver({ neon, pageserver }: World, timeline: Timeline): boolean {
+  const starts = timeline.members.map((id) => neon.safekeeper(id).replica(timeline)?.start ?? 0);
+  return pageserver !== undefined && !timeline.isGivenUp && Math.min(...starts) > pageserver.of(timeline).uploaded;
+}
+
 /** A compute has begun it again on empty replicas. Even if that has lost nothing, nobody can know it, so a person has to decide. */
 export function hasBegunAgain(world: World, timeline: Timeline): boolean {
   return (

@@ -176,6 +176,15 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
     perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },
+  'waits for the upload': {
+    words: /The pageserver then uploads the WAL by itself/,
+    applies: (_world, { timeline }) => timeline?.compute !== undefined,
+    // A real one takes up to ten minutes.
+    async perform(world) {
+      await world.pass(10);
+      if (!world.pageserver!.isDown) world.pageserver!.upload();
+    },
+  },
   'stops the compute': {
     words: /save its rows with pg_dump, and stop it/,
     applies: (_world, { timeline }) => timeline?.compute !== undefined,

@@ -1,0 +1,28 @@
+import type { Outcome } from '../../domain/conditions/conditions.ts';
+import { dependsOnMemory } from '../../domain/history/ingested.ts';
+import { formatLsn, minLsn } from '../../domain/lsn.ts';
+import { answersOf } from '../../domain/observation.ts';
+import { blocked } from '../../domain/recovery/plan.ts';
+import type { Observed } from './steps.ts';
+
+/**
+ * The outcome for a timeline whose replicas are intact, but all begin after the pageserver's last upload; otherwise undefined ("The
+ * pageserver's upload" in docs/internals/histories.md).
+ */
+export function judgeUpload({ cluster, record, timeline, observation }: Observed): Outcome | undefined {
+  const positions = cluster.pageservers?.positions;
+  const ingested = positions?.ingested(timeline);
+  const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
+  if (positions === undefined || ingested === undefined || !dependsOnMemory(starts, ingested)) return undefined;
+  // The safekeepers' statuses show neither the upload that ends this state, nor a crash of the pageserver.
+  positions.read(
+    timeline,
+    () => positions.ingested(timeline)?.uploadedLsn !== ingested.uploadedLsn && cluster.enqueue(record, 'user'),
+  );
+  return blocked(
+    'PageserverHasLastCopy',
+    `The WAL from ${formatLsn(ingested.uploadedLsn)} to ${formatLsn(starts.reduce(minLsn))} exists only in the pageserver's memory: the replicas were created again after it, and the pageserver has not uploaded it. A restart of the pageserver would lose that WAL, and break the timeline.`,
+    undefined,
+    { kind: 'NotUploaded' },
+  );
+}
