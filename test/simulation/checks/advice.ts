@@ -5,6 +5,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { Piece } from '../person/reading.ts';
 import type { World } from '../world.ts';
 import type { Findings } from './findings.ts';
+import type { Reports } from './reports.ts';
 import { describeReplicas, hasAllData, isHealthy, isUnderWay, rescueOf } from './truth.ts';
 
 /** Each further fault that strikes before the incident is over may take one more. */
@@ -41,6 +42,7 @@ const NAMES_LOSS =
 export class AdviceChecks {
   private readonly world: World;
   private readonly findings: Findings;
+  private readonly reports: Pick<Reports, 'hidesRollback'>;
   /** Since all was last well. */
   private incident = { faults: 0, pieces: [] as string[] };
   /** The last piece, until the next fault, with the timelines whose commits were all there before it. */
@@ -48,8 +50,9 @@ export class AdviceChecks {
   private isLossNamed = false;
   private readonly accepted = new Set<string>();
 
-  constructor(world: World, findings: Findings) {
+  constructor(world: World, findings: Findings, reports: Pick<Reports, 'hidesRollback'>) {
     this.world = world;
+    this.reports = reports;
     this.findings = findings;
     world.kubernetes.observers.add(({ plural }) => {
       if (plural === 'safekeepertimelines' && this.isLossNamed)
@@ -83,7 +86,10 @@ export class AdviceChecks {
     const lost =
       last.kept.find((each) => !this.isOnSomeDisk(each) && !this.isUploadedForRescue(each)) ??
       last.whole.find((each) => each.hasLostCommits);
-    if (lost) this.add('advice loses commits that it has not named', `${last.name}: ${describeReplicas(world, lost)}`);
+    if (lost === undefined) return;
+    const detail = `${last.name}: ${describeReplicas(world, lost)}`;
+    const assuming = { 'A rollback shows': !this.reports.hidesRollback(lost) };
+    this.findings.add([{ kind: 'advice loses commits that it has not named', detail, assuming }]);
   }
 
   /** Whether the last piece of advice is a repair that keeps its disk. */

@@ -36,10 +36,10 @@ export class Referee {
   constructor(world: World) {
     this.world = world;
     this.findings = new Findings(world.trace);
-    this.advice = new AdviceChecks(world, this.findings);
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
     this.reports = new Reports(world, this.knowledge);
+    this.advice = new AdviceChecks(world, this.findings, this.reports);
     this.removals = new Removals(world, this.knowledge);
     this.unfenced = new UnfencedCopies(world);
     if (world.nodes) world.nodes.lacksWal = (safekeeper) => this.reports.lacksWal(safekeeper);

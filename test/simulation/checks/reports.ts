@@ -166,6 +166,11 @@ export class Reports {
     return world.neon.liveTimelines.some((each) => !each.isGivenUp && !world.isIntact(each, id) && isKnown(each));
   }
 
+  /** Whether a majority has gone back, and looks as if it had never had more. */
+  hidesRollback(timeline: Timeline): boolean {
+    return isMajority(timeline.members, (id) => !this.world.isIntact(timeline, id) && this.looksLikeLag(timeline, id));
+  }
+
   private premisesOf(timeline: Timeline, lacking: readonly number[]): Premises {
     return {
       'A timeline was seen': this.knowledge.of(timeline).exists,
@@ -297,12 +302,13 @@ function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): 
 }
 
 /** No compute streams to replicas whose term histories begin differently, so this one is in no majority that could commit. */
-function beginsAlone({ neon }: World, timeline: Timeline, id: number): boolean {
+function beginsAlone({ neon, setup }: World, timeline: Timeline, id: number): boolean {
   const startOn = (each: number) => neon.safekeeper(each).replica(timeline)?.log.history[0]?.start;
   const begins = timeline.members.filter((each) => startOn(each) !== undefined);
   const alike = begins.filter((each) => startOn(each) === startOn(id));
-  // A member with neither a replica nor a seal may get one that fits.
-  const isOpen = ({ disk, seals }: Safekeeper) => !disk.has(timeline) && !seals.has(timeline);
+  // Without generations, a compute gives a member with neither a replica nor a seal one that fits.
+  const isOpen = ({ disk, seals }: Safekeeper) =>
+    setup.generations !== 'Everywhere' && !disk.has(timeline) && !seals.has(timeline);
   return (
     alike.length < begins.length &&
     !isMajority(timeline.members, (each) => alike.includes(each) || isOpen(neon.safekeeper(each)))
