@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { MemberSources } from '../../domain/members/members.ts';
 import type { Answer, Observation } from '../../domain/observation.ts';
@@ -6,7 +7,7 @@ import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { withoutTrace } from '../../domain/rescue/seed.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import type { Peers } from './peers.ts';
-import { readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';
+import { type Identified, readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';
 import { askReplica, identify } from './safekeeper-access.ts';
 
 export interface MemberReaderOptions {
@@ -34,12 +35,12 @@ export class MemberReader {
   private readonly statuses = new Map<SafekeeperId, TimelineStatus>();
 
   constructor(options: MemberReaderOptions) {
-    const { clock, peers } = options;
+    const { clock } = options;
     this.options = options;
     this.source = {
       clock,
       ask: (id, signal) => this.ask(id, signal),
-      identify: (id, signal) => identify(peers.get(id), signal),
+      identify: (id, signal) => this.identify(id, signal),
     };
   }
 
@@ -77,15 +78,27 @@ export class MemberReader {
     return { declared, declaredIn: '--members', listedBy, cluster: peers.everybody, lastKnown: archived };
   }
 
+  private async identify(id: SafekeeperId, signal: AbortSignal): Promise<Identified | undefined> {
+    const { peers } = this.options;
+    const peer = peers.get(id);
+    const problem = peer === undefined ? undefined : peers.whyDown(peer);
+    if (problem !== undefined) throw new Failure('Unreachable', problem);
+    return await identify(peer, signal);
+  }
+
   private async ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer> {
-    const { ownId, peers, timeline, needsSeeds } = this.options;
+    const { ownId, peers, timeline, needsSeeds, clock } = this.options;
     if (id === ownId) return { kind: 'NotFound' };
     const peer = peers.get(id);
     if (peer === undefined) {
       const problem = peers.silent.length > 0 ? 'no peer has responded with this id yet' : 'it is not among the peers';
       return { kind: 'Unreachable', problem };
     }
+    const problem = peers.whyDown(peer);
+    if (problem !== undefined) return { kind: 'Unreachable', problem };
+    const startedMs = clock.monotonicMs();
     const answer = await askReplica(peer, timeline, signal, (status) => this.statuses.set(id, status));
+    if (answer.kind === 'Unreachable') peers.noteUnreachable(peer, answer.problem, startedMs);
     return answer.kind === 'Deleted' && needsSeeds !== true ? answer : withoutTrace(answer);
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { hasAnswered, type Observation } from '../../domain/observation.ts';
@@ -23,11 +24,17 @@ export interface PeersOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
+/** A request that fails only after this long has probably gone to a dead machine. A stopped safekeeper refuses it at once. */
+const SLOW_FAILURE_MS = 1_000;
+
 /** The other safekeepers, identified by the ids that they report. */
 export class Peers {
   private readonly options: PeersOptions;
   private readonly byId = new Map<SafekeeperId, Peer>();
   private readonly unanswered: Map<string, unknown>;
+  /** Known peers whose requests fail slowly, and how. */
+  private readonly down = new Map<SafekeeperId, string>();
+  private readonly probed = new Set<SafekeeperId>();
   private asking: Promise<void> | undefined;
 
   constructor(options: PeersOptions) {
@@ -51,6 +58,42 @@ export class Peers {
 
   get(id: SafekeeperId): Peer | undefined {
     return this.byId.get(id);
+  }
+
+  /** Notes that a request, sent at the monotonic time `startedMs`, has just ended without a response. */
+  noteUnreachable(peer: Peer, problem: string, startedMs: number): void {
+    if (!this.hasTakenLong(startedMs)) return;
+    this.down.set(peer.id, problem);
+    this.askWhetherBack(peer);
+  }
+
+  /**
+   * Why the peer should count as unreachable without a request; undefined if it should be asked. Only a few timelines are restored at once,
+   * so if each waited for a dead machine, the safekeeper's start would take seconds longer for every timeline.
+   */
+  whyDown(peer: Peer): string | undefined {
+    const problem = this.down.get(peer.id);
+    if (problem !== undefined) this.askWhetherBack(peer);
+    return problem;
+  }
+
+  /** Asks for the peer's id in the background. Any response, and even a quick refusal, ends its time as `down`. */
+  private askWhetherBack({ id, identity }: Peer): void {
+    if (this.probed.has(id)) return;
+    this.probed.add(id);
+    const startedMs = this.options.clock.monotonicMs();
+    const end = (isBack: boolean) => {
+      this.probed.delete(id);
+      if (isBack) this.down.delete(id);
+    };
+    void identity.get(NEVER_ABORTED).then(
+      () => end(true),
+      () => end(!this.hasTakenLong(startedMs)),
+    );
+  }
+
+  private hasTakenLong(startedMs: number): boolean {
+    return this.options.clock.monotonicMs() - startedMs >= SLOW_FAILURE_MS;
   }
 
   /** Sorted by id. */
