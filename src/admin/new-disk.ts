@@ -126,7 +126,10 @@ async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions):
     const isWaiting = step.kind === 'Hold' || (step.kind === 'Await' && step.what === 'Release');
     if (!(isWrite(step) || isWaiting) || clock.monotonicMs() >= endMs) return step;
     if (step.kind === 'DeletePod' && deletions >= POD_DELETIONS_MAX)
-      return { kind: 'Hold', why: `pod ${step.pod.metadata.name} is created without the operator's webhook` };
+      return {
+        kind: 'Hold',
+        why: `pod ${step.pod.metadata.name} keeps coming back without the changes that the operator's webhook makes for a new disk`,
+      };
     const done = isWrite(step) ? await takeStep(client, namespace, step, signal) : undefined;
     if (done === undefined) await clock.sleep(POLL_MS, signal);
     else console.print(done);

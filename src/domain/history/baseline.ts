@@ -131,8 +131,8 @@ export function followPageserver(
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // The new log may end before the baseline even starts. The WAL from the log's end to the baseline's start then counts as replaced too,
-  // except for the part that the pageserver still has.
+  // `replacedBytes` usually counts only WAL between the baseline's start and its end. But the WAL of the new history (`next`) may end
+  // before the baseline's start. The WAL in that gap is then counted as well, except for the part that the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));

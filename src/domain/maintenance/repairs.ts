@@ -141,10 +141,12 @@ function awaitsDecision(
 }
 
 /**
- * Whether the timeline has lost its quorum, and safekeeper `id` has a hollow replica that may stop. A stopped safekeeper cannot vote, so
- * the restart is safe in two cases:
- * - No rescue has begun, and this is the only hollow replica. Only its vote could lose commits.
- * - A rescue waits to replace the intact replica with a seed. The pageserver has uploaded all WAL that is kept by then.
+ * Whether safekeeper `id`, whose replica is hollow, may be restarted although the timeline has lost its quorum. Another member must have
+ * an intact replica. The restart is then safe in two cases:
+ * - No rescue has begun, and no other replica is hollow. Commits could be lost only if this replica voted in an election, and it cannot
+ *   vote while its safekeeper is stopped.
+ * - A rescue waits to replace the intact replica with a seed. At that stage the pageserver has already uploaded all WAL that the rescue
+ *   keeps.
  */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,

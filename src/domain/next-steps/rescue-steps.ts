@@ -202,7 +202,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     const first =
       waitingCompute === undefined
         ? ''
-        : `A waiting compute would create an empty replica in place of the seal, and a rescue can replace such a replica only with release-9129 of Neon or later. ${keepCompute(waitingCompute, pods)}`;
+        : `If a compute is still trying to connect when you lift the seal, it creates an empty replica on this safekeeper. A rescue can replace that empty replica only if the safekeeper runs release-9129 of Neon or later. ${keepCompute(waitingCompute, pods)}`;
     return {
       problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
       action: lift,

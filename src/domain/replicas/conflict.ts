@@ -251,7 +251,10 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
   return (known?.terms ?? []).flatMap((each) => (each.lsn === forkLsn ? [] : each.term));
 }
 
-/** Where two histories diverge, while the conflict is open, or after {@link proposeHistory} has trusted the replicas of neither. */
+/**
+ * The LSN at which two histories diverge, if it is unknown which of them the pageserver has. That is the case while the baseline has an
+ * unresolved conflict, and after {@link proposeHistory} could choose neither history, and so trusts no replica. Undefined otherwise.
+ */
 export function unprovenForkOf(known: Baseline | undefined): Lsn | undefined {
   if (known?.conflict !== undefined) return known.endLsn;
   return known?.terms.length === 1 && realTermsOf(known).length === 0 ? known.decidedLsn : undefined;

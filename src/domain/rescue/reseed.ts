@@ -115,8 +115,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // The relay stays until the pageserver has uploaded the data from it. But it is replaced with a seed before the pageserver drops WAL
-  // records that change no data, because it would send those records again.
+  // The rescue keeps the relay until the pageserver has uploaded the data that it has read from the relay. There is one exception: if only
+  // WAL records that change no data are left to upload, the rescue replaces the relay with a seed before it has the pageserver drop those
+  // records. Otherwise the relay would send the records to the pageserver again.
   if (input.emptyRecords === undefined) return forceUpload(scene);
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
@@ -262,7 +263,8 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
   // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   const isIntact = input.replicas.some(({ id, state }) => id === source?.id && state !== 'Damaged');
-  // A copy would skip the search in remote storage, which may find the known commits that the source lacks.
+  // Do not copy the source if it lacks known commits and remote storage has yet to be searched for them. A rescue that copies the source
+  // skips that search.
   const mayFindCommits = rescue.readsPartialSegments && !hasReplayed(rescue) && rescue.committedLsn > rescue.keepLsn;
   if (
     source?.status.flushLsn === rescue.keepLsn &&

@@ -160,7 +160,7 @@ function whatIsUnknown(entry: RescueEntry) {
   const mayLack = wasAtRest !== true || walLostBytes > 0;
   return [
     wasAtRest === true
-      ? 'whether there were commits in the last moments: the timeline was idle, and the pageserver saw none'
+      ? 'whether there were commits in the last moments before the loss, although the timeline was idle when the operator last read it, and the pageserver has seen no commit since'
       : 'whether the lost disks had later commits, which are lost unless a compute still has them',
     mayLack &&
       survivor !== undefined &&

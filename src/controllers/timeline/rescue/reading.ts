@@ -20,8 +20,9 @@ export function readPageserver(observed: Observed): PageserverReading | undefine
 }
 
 /**
- * Whether the pageserver was read shortly before the replicas, or later. The time that the reconcile has taken since does not count,
- * because every reconcile may have to wait for a machine that is dead.
+ * Whether the pageserver's position was read at most `READING_AGE_MAX_MS` before this reconcile began to read the replicas, or at any
+ * later time. The age is measured at that moment and not now, because every reconcile may have to wait for a dead machine, and the
+ * position would then always seem too old.
  */
 export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
   return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;
