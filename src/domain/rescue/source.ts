@@ -47,6 +47,7 @@ export interface SourceInput extends Evidence {
  * - A rescue with seeds could not keep more WAL than the replica has.
  * - The replica has no WAL that a later term has replaced.
  * - The replica is not from before a migration.
+ * - Postgres can start where the replica ends.
  * - The replica counts as intact once a person has accepted the loss.
  * If the pageserver's position is not known, the replica always becomes the survivor.
  */
@@ -81,8 +82,12 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   // Nor prefer seeds if `best` is the seed of an earlier rescue, and a compute has written its term history there. No further seed is
   // created beside such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
+  // Postgres cannot start at the position of a pageserver that does not know where its last WAL record begins. If the replica has nothing
+  // after that position, only a rescue with seeds helps, because it writes a record. That holds even if computes were elected on the
+  // replica, because they could not start either.
+  const needsRecord = !pageserver.isStartable && endLsn === lowestLsn && !cutsOffWal;
   const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
-  return endLsn < best.flushLsn || (maySeed && areSeedsBetter) ? fed : copy;
+  return endLsn < best.flushLsn || needsRecord || (maySeed && areSeedsBetter) ? fed : copy;
 }
 
 /** A replica that ends before the furthest shard cannot be copied. But it may have WAL that the slowest shard lacks. */

@@ -49,7 +49,9 @@ export function mustSeal(
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     // Do not seal if `spec.recovery.fencing` delays the copy until no compute is connected. That wait can last for hours. Also, the other
     // members' WAL files are checked only after the wait, so it is still unknown whether a good copy exists.
-    return isManaged && canBeReplaced && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
+    // The same holds if all members respond, and `restore` has waited in vain for the storage controller or for a check of their files.
+    const isUnchecked = refusal === 'WaitingForWitnesses' && !others.includes('Unreachable');
+    return isManaged && canBeReplaced && !isUnchecked && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
   // If no member has the timeline, and a person has ordered the safekeeper to start, do not seal the timeline. A compute can then begin the
   // timeline again at the pageserver's position.

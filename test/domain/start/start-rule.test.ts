@@ -34,6 +34,12 @@ test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
   ['a damaged one that the quorum needs', false, { own: 'Doubted', others: ['Present', 'Lost'] }, { isManaged: true }],
   ['one whose damage all share', false, { own: 'Doubted', refusal: 'WalDamaged' }, { isManaged: true }],
   [
+    'a damaged one whose copy waits for the storage controller',
+    false,
+    { own: 'Doubted', others: ['Present', 'Present'], refusal: 'WaitingForWitnesses' },
+    { isManaged: true },
+  ],
+  [
     'one whose copy waits for the compute',
     false,
     { own: 'Doubted', refusal: 'WaitingForCompute' },
