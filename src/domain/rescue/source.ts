@@ -11,7 +11,7 @@ import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts
 import type { Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
 import type { Evidence } from './foreign-compute.ts';
-import type { LastCommit } from './pageserver.ts';
+import type { LastCommit, PageserverPosition } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
 import { hasGoneOn, isBeyond, isSeed, type Seed } from './seed.ts';
 
@@ -82,12 +82,18 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   // Nor prefer seeds if `best` is the seed of an earlier rescue, and a compute has written its term history there. No further seed is
   // created beside such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
-  // Postgres cannot start at the position of a pageserver that does not know where its last WAL record begins. If the replica has nothing
-  // after that position, only a rescue with seeds helps, because it writes a record. That holds even if computes were elected on the
-  // replica, because they could not start either.
-  const needsRecord = !pageserver.isStartable && endLsn === lowestLsn && !cutsOffWal;
   const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
-  return endLsn < best.flushLsn || needsRecord || (maySeed && areSeedsBetter) ? fed : copy;
+  const needsSeeds = endLsn < best.flushLsn || needsRecord(pageserver, endLsn, cutsOffWal);
+  return needsSeeds || (maySeed && areSeedsBetter) ? fed : copy;
+}
+
+/**
+ * Whether the rescue should create seeds so that it can write a WAL record. Postgres cannot start at the position of a pageserver that does
+ * not know where its last record begins, and the replica has nothing after that position. That holds even if computes were elected on the
+ * replica, because they could not start either.
+ */
+function needsRecord(pageserver: PageserverPosition, endLsn: Lsn, cutsOffWal: boolean): boolean {
+  return !pageserver.isStartable && endLsn === pageserver.lowestLsn && !cutsOffWal;
 }
 
 /** A replica that ends before the furthest shard cannot be copied. But it may have WAL that the slowest shard lacks. */
