@@ -302,13 +302,12 @@ function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): 
 }
 
 /** No compute streams to replicas whose term histories begin differently, so this one is in no majority that could commit. */
-function beginsAlone({ neon, setup }: World, timeline: Timeline, id: number): boolean {
+function beginsAlone({ neon }: World, timeline: Timeline, id: number): boolean {
   const startOn = (each: number) => neon.safekeeper(each).replica(timeline)?.log.history[0]?.start;
   const begins = timeline.members.filter((each) => startOn(each) !== undefined);
   const alike = begins.filter((each) => startOn(each) === startOn(id));
-  // Without generations, a compute gives a member with neither a replica nor a seal one that fits.
-  const isOpen = ({ disk, seals }: Safekeeper) =>
-    setup.generations !== 'Everywhere' && !disk.has(timeline) && !seals.has(timeline);
+  // A member with neither a replica nor a seal may get one that fits.
+  const isOpen = ({ disk, seals }: Safekeeper) => !disk.has(timeline) && !seals.has(timeline);
   return (
     alike.length < begins.length &&
     !isMajority(timeline.members, (each) => alike.includes(each) || isOpen(neon.safekeeper(each)))
