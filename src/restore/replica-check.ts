@@ -1,5 +1,5 @@
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
-import { formatLsn } from '../domain/lsn.ts';
+import { formatLsn, type Lsn } from '../domain/lsn.ts';
 import { looksHollow, type PeerPositions } from '../domain/start/peer-hints.ts';
 import type { OwnState } from '../domain/start/start-rule.ts';
 import { describeFinding } from '../inspect/explain-finding.ts';
@@ -17,6 +17,12 @@ export interface Fault {
   readonly reason: 'ReplicaCorrupt' | 'ReplicaDamaged' | 'ReplicaHollow' | 'ReplicaSealed';
   readonly state: OwnState;
   readonly problem: string;
+}
+
+/** The fault of a replica whose WAL ends at `flushLsn`, before the `peer_horizon_lsn` of a peer. */
+export function hollowAt(flushLsn: Lsn): Fault {
+  const problem = `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it once had more WAL`;
+  return { reason: 'ReplicaHollow', state: 'Unfit', problem };
 }
 
 export interface ReplicaCheckOptions {
@@ -54,12 +60,7 @@ export class ReplicaCheck {
   private async findHollow(controlFile: ControlFile, peers: PeerPositions | undefined): Promise<Fault | undefined> {
     if (peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
     const flushLsn = await findTimelineEnd(this.options.source, controlFile, this.options.signal);
-    if (!looksHollow(flushLsn, peers)) return undefined;
-    return {
-      reason: 'ReplicaHollow',
-      state: 'Unfit',
-      problem: `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it once had more WAL`,
-    };
+    return looksHollow(flushLsn, peers) ? hollowAt(flushLsn) : undefined;
   }
 
   /** Returns the file, or what is wrong with it. */

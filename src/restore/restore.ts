@@ -1,5 +1,5 @@
 import { describeError, Failure } from '../base/failure.ts';
-import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import { type Circumstances, startsIncomplete } from '../domain/start/start-rule.ts';
 import { type Contents, EVERYTHING, scopeOf } from './contents.ts';
@@ -12,6 +12,7 @@ import { isComplete, type RestoreSummary } from './outcome.ts';
 import { createListener } from './peer-server.ts';
 import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
+import { takeSecondLook } from './second-look.ts';
 import { awaitStartOrder } from './start-order.ts';
 import { type StoppedSafekeeper, stoppedSafekeeper } from './stopped-safekeeper.ts';
 import { reportSeals } from './seal-report.ts';
@@ -89,7 +90,7 @@ async function completeUsedDisk(
     return undefined;
   };
   const hasDebts = debts.size > 0;
-  const summary = hasDebts ? await settleDebts(start, faults, signal).catch(giveUp) : undefined;
+  const summary = hasDebts ? await settleAllDebts(start, look, faults, signal).catch(giveUp) : undefined;
   if (hasDebts && signal.aborted) return summary;
   const sealed = await prepareStart(start, look, { isManaged: start.isManaged === true, isOrdered: false }, signal);
   if (!hasDebts && sealed.length === 0) return undefined;
@@ -111,6 +112,30 @@ async function prepareStart(start: Start, look: FirstLook, circumstances: Circum
       "A compute would truncate the end of this replica's WAL, and that end could not be copied to quarantine.",
     );
   return await debts.seal(own, circumstances, log);
+}
+
+/** Restores the debts, and then any further replica that turns out to be hollow in the meantime. */
+async function settleAllDebts(
+  start: Start,
+  look: FirstLook,
+  faults: Faults,
+  signal: AbortSignal,
+): Promise<RestoreSummary> {
+  const { debts, tally, log } = start;
+  const summary = await settleDebts(start, faults, signal);
+  if (summary.stopped !== undefined) return summary;
+  const staying = look.onDisk.filter((id) =>
+    debts.stays(id, { isManaged: start.isManaged === true, isOrdered: false }),
+  );
+  const late = await takeSecondLook(start, look, staying, signal);
+  if (late.size === 0) return summary;
+  for (const { id, state, reason, problem } of late.values()) {
+    debts.add(id, state);
+    log.warn({ tenant: id.tenantId, timeline: id.timelineId, reason, problem }, 'bad replica found');
+  }
+  tally.restart();
+  const last = await settleDebts(start, new Map([...faults, ...late]), signal);
+  return { ...last, restored: summary.restored + last.restored };
 }
 
 async function settleDebts(start: Start, faults: Faults, signal: AbortSignal): Promise<RestoreSummary> {
@@ -143,7 +168,8 @@ async function findFaults(
   peers: ReadonlyMap<string, PeerPositions>,
   signal: AbortSignal,
 ): Promise<Faults> {
-  const { own, debts, repair = [] } = start;
+  const { own, debts } = start;
+  const repair = await requestedRepairs(start);
   const faults = await own.findFaults(peers, signal);
   await addOutdated(start, faults, signal);
   const onDisk = new Set(repair.length === 0 ? [] : (await own.timelineIds()).map(formatTenantTimelineId));
@@ -160,6 +186,18 @@ async function findFaults(
   }
   for (const { id, state } of faults.values()) debts.add(id, state);
   return faults;
+}
+
+/**
+ * The timelines whose repair was requested. One restart creates only a limited number of seeds, so a timeline whose rescue needs seeds may
+ * be requested without its seed. That timeline is left for the next restart: a peer has only WAL that the rescue is about to replace.
+ */
+async function requestedRepairs({ repair = [], readTold }: Start): Promise<readonly TenantTimelineId[]> {
+  const told = repair.length === 0 ? undefined : await readTold?.();
+  return repair.filter((id) => {
+    const { needsSeeds = false, acceptedLoss } = told?.timelines.get(formatTenantTimelineId(id)) ?? {};
+    return !needsSeeds || acceptedLoss !== undefined;
+  });
 }
 
 /** Restores everything that belongs on the disk. `--on-partial` says what follows when some of it is left. */

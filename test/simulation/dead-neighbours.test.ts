@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Hour, hour, TYPICAL } from './hour.ts';
+import { snapshotOf } from './neon/safekeeper.ts';
 
 // A dead machine drops requests, and `restore` must not wait for it once for each timeline. It asks its peers, and it asks the storage
 // controller whether a timeline was deleted. The controller passes that question on to the tenant's pageserver.
@@ -63,4 +64,24 @@ test('a refill goes on when a peer is back after dropping packets for a while', 
     peer.partition = 'None';
     expect(await it.world.within(90, () => safekeeper.process !== undefined)).toBe(true);
     expect([safekeeper.disk.size, safekeeper.seals.size]).toEqual([24, 0]);
+  }));
+
+test('a replica that has gone back does not vote, although the peers that show it start only after restore has begun', () =>
+  hour({ ...TYPICAL, failurePolicy: 'Fail', hasPolicies: true, busy: 2 }, async (it) => {
+    const { world, timelines } = it;
+    const [late, other, safekeeper] = world.inService;
+    const [missing, shortened] = timelines;
+    world.operator.kill();
+    const disk = snapshotOf(safekeeper.disk);
+    await world.pass(5);
+    await it.stopComputes();
+    await world.pass(10);
+    const { end } = shortened.acknowledged;
+    for (const each of [late, other]) each.partition = 'All';
+    disk.delete(missing);
+    world.startPod(safekeeper, disk);
+    await world.pass(12);
+    for (const each of [late, other]) each.partition = 'None';
+    expect(await world.within(60, () => safekeeper.process !== undefined)).toBe(true);
+    expect(safekeeper.replica(shortened)?.log.end).toBeGreaterThanOrEqual(end);
   }));

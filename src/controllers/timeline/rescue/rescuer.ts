@@ -161,7 +161,8 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
-        return isFenceForbidden(observed, step.id)
+        // Only a copy needs a fence.
+        return step.seed === undefined && isFenceForbidden(observed, step.id)
           ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
           : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
       case 'CannotProbe':
