@@ -267,6 +267,9 @@ export const rescueNotesSchema = z
       .describe("True once the survivor's WAL, which the rescue copies, has reached a majority of the members.")
       .optional(),
     ownTerm: decimal().describe('The term in which the rescue writes its own WAL record.').optional(),
+    generation: decimal()
+      .describe("The generation of the timeline's membership configuration when the rescue began, if it had one.")
+      .optional(),
     lastCommits: fingerprint()
       .describe(
         'A digest of the last known bytes of the lost WAL. Only a compute that ran before the loss can send those bytes again.',

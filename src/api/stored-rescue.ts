@@ -1,4 +1,5 @@
 import { INVALID_LSN, parseLsn } from '../domain/lsn.ts';
+import { INVALID_GENERATION } from '../domain/membership.ts';
 import { lostBytesOf } from '../domain/rescue/rescue-plan.ts';
 import {
   type CommonFacts,
@@ -11,7 +12,7 @@ import {
   type SurvivorRescue,
 } from '../domain/rescue/rescue.ts';
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
-import { FINGERPRINT } from './baseline-codecs.ts';
+import { FINGERPRINT, GENERATION } from './baseline-codecs.ts';
 import { toSafekeeperId } from './fields.ts';
 import { boundPartsOf, planEntry, type RescueEntry, type RescueNotes, toCount } from './rescue.ts';
 
@@ -59,6 +60,7 @@ export function storeRescue(rescue: Rescue): StoredRescue {
       keepsEmptyRecords: keepsEmptyRecords === true || undefined,
       hadQuorum: ('hadQuorum' in rescue && rescue.hadQuorum) || undefined,
       ownTerm: 'ownTerm' in rescue ? rescue.ownTerm?.toString() : undefined,
+      generation: rescue.way === 'Pageserver' && rescue.generation > 0 ? String(rescue.generation) : undefined,
       lastCommits:
         lastCommits === undefined ? undefined : (FINGERPRINT.toEntry(lastCommits) as RescueNotes['lastCommits']),
     },
@@ -105,6 +107,7 @@ function pageserverRescueOf(entry: Begun, notes: RescueNotes): PageserverRescue 
     deletes: entry.deletes.map(toSafekeeperId),
     readsPartialSegments: entry.readsPartialSegments === true,
     lastCommits: FINGERPRINT.fromEntry(notes.lastCommits),
+    generation: GENERATION.fromEntry(notes.generation) ?? INVALID_GENERATION,
   } as const;
   const { source, remoteLsn } = facts;
   const ownTerm = parseTerm(notes.ownTerm ?? '');

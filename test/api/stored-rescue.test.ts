@@ -40,8 +40,8 @@ const FROM_PAGESERVER = product(
   product(
     [{ ...COMMON, way: 'Pageserver', source: 2n, deletes: [1n], readsPartialSegments: true }],
     [
-      { ...LEARNED, lastCommits: { fromLsn: 0x2000n, lsn: 0x2400n, digest: 0xabcn, readAtMs: 3_000 } },
-      { ...UNLEARNED, lastCommits: undefined },
+      { ...LEARNED, generation: 4, lastCommits: { fromLsn: 0x2000n, lsn: 0x2400n, digest: 0xabcn, readAtMs: 3_000 } },
+      { ...UNLEARNED, generation: 0, lastCommits: undefined },
     ],
   ),
   [

@@ -719,6 +719,11 @@ spec:
                     rescue:
                       description: What the rescue stores in addition to status.rescue.
                       properties:
+                        generation:
+                          description: The generation of the timeline's membership configuration when the rescue began, if it had one.
+                          maxLength: 20
+                          pattern: ^[0-9]+$
+                          type: string
                         hadQuorum:
                           description: True once the survivor's WAL, which the rescue copies, has reached a majority of the members.
                           type: boolean

@@ -1,6 +1,7 @@
 import type { Fingerprint } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
 import type { Lsn } from '../lsn.ts';
+import type { Generation } from '../membership.ts';
 import { survivorDecision } from '../recovery/proposal.ts';
 import type { Term } from '../term.ts';
 import type { RescuePlan, RescueRefusal } from './rescue-plan.ts';
@@ -83,6 +84,11 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
    * writes to the seeds.
    */
   readonly lastCommits: Fingerprint | undefined;
+  /**
+   * The generation of the timeline's membership configuration when the rescue began; 0 without one. It is kept here because the rescue may
+   * delete the last replica that has the configuration.
+   */
+  readonly generation: Generation;
   /** What is known of a running compute; undefined while none has connected to a seed. */
   readonly compute: ComputeState | undefined;
   /**

@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN } from '../lsn.ts';
+import { INVALID_GENERATION } from '../membership.ts';
 import { INITIAL_TERM } from '../term.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from './rescue-plan.ts';
 import {
@@ -48,7 +49,10 @@ const PAGESERVER_MOVES: Moves<PageserverPhase['phase']> = {
   Retired: [],
 };
 
-export function beginRescue({ wallTimeMs, baseline }: Clock & Pick<RescueInput, 'baseline'>, plan: RescuePlan): Rescue {
+export function beginRescue(
+  { wallTimeMs, baseline, membership }: Clock & Pick<RescueInput, 'baseline' | 'membership'>,
+  plan: RescuePlan,
+): Rescue {
   const { refusal: _refusal, survivor, source, deletes, readsPartialSegments, ...decided } = plan;
   const common = { ...decided, startedMs: wallTimeMs, sinceMs: wallTimeMs, checkpointTimeout: undefined };
   if (survivor !== undefined) return { ...common, way: 'Survivor', phase: 'Uploading', survivor, detour: undefined };
@@ -63,6 +67,7 @@ export function beginRescue({ wallTimeMs, baseline }: Clock & Pick<RescueInput, 
     readsPartialSegments,
     term: INITIAL_TERM,
     lastCommits: baseline?.fingerprint,
+    generation: membership?.generation ?? INVALID_GENERATION,
     compute: undefined,
     keepsEmptyRecords: false,
   };
@@ -117,7 +122,7 @@ export function copyInstead(
   survivor: SafekeeperId,
 ): RescueStep {
   const { source: _source, deletes: _deletes, readsPartialSegments: _reads, lastCommits: _last, ...rest } = rescue;
-  const { term, compute, keepsEmptyRecords, ...common } = rest;
+  const { generation: _generation, term, compute, keepsEmptyRecords, ...common } = rest;
   const detour = { term, compute, keepsEmptyRecords, isReplayed: hasReplayed(rescue) };
   return save({ ...common, way: 'Survivor', phase: 'Uploading', survivor, detour });
 }

@@ -240,9 +240,10 @@ export async function findMembership(
   members: Members,
   signal: AbortSignal,
 ): Promise<MembershipAnswer> {
-  const { cluster, record, tracking, clock } = observed;
+  const { cluster, record, tracking, clock, rescue } = observed;
   const { baseline } = record.positions;
-  const known = Math.max(members.membership.generation, baseline?.generation ?? 0) as Membership['generation'];
+  const kept = rescue?.way === 'Pageserver' && isUnderWay(rescue) ? rescue.generation : 0;
+  const known = Math.max(members.membership.generation, baseline?.generation ?? 0, kept) as Membership['generation'];
   if (known === 0 && (baseline?.commitLsn ?? INVALID_LSN) !== INVALID_LSN) return { membership: NO_MEMBERSHIP };
   const [askedFor, atMs] = [`${known} ${members.all.join()} ${record.memberFacts.isConfigured}`, clock.monotonicMs()];
   const last = tracking.placement;
