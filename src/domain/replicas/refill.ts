@@ -94,8 +94,9 @@ export function planRefill(
   //   another, and each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
-  return { kind: 'Fence', refill };
+  // On a busy timeline the witnesses may never be level. A compute that writes, and yet sends the replica nothing, will not refill it.
+  if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
+  return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }
 
 /**

@@ -87,8 +87,15 @@ describe('a replica that a compute created again without generations', () => {
     }
   });
 
+  const uneven = { ...hollow, 2: present({ compute: 'Streaming', flushLsn: 999 }) };
+
+  test('needs a repair if it gets no WAL, and the witnesses are never level', () => {
+    const found = plan(uneven, { sinceMs: NOW_MS - 2 * GRACE_MS });
+    expect(found).toMatchObject({ ...HOLLOW, message: expect.stringContaining('--repair') });
+  });
+
   test('gets no fence while a witness lacks committed WAL, or against the policy', () => {
-    expect(plan({ ...hollow, 2: present({ compute: 'Streaming', flushLsn: 999 }) })).toMatchObject(REFILLING);
+    expect(plan(uneven, { sinceMs: NOW_MS - 2 * GRACE_MS + 1 })).toMatchObject(REFILLING);
     expect(plan(hollow, { policy: { fencing: 'Never' } })).toMatchObject(REFILLING);
     expect(plan(hollow, { policy: { mode: 'Propose' } })).toMatchObject(HOLLOW);
     expect(plan(hollow, { brake: 'a storm' })).toMatchObject(HOLLOW);
