@@ -118,10 +118,12 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   const { verdict } = record;
   if (!record.involves(id) || verdict?.isObsolete === true) return false;
   if (record.isStale || verdict === undefined) return true;
-  const { sets, memberCount, serving, unanswered, sealed = [] } = verdict;
+  const { sets, memberCount, serving, having, unanswered, sealed = [] } = verdict;
   const sound = soundMembers(verdict).filter(isUp);
   // A safekeeper with a sealed replica, or with none, adds nothing to the quorum, so the timeline can do without it.
-  if (sealed.includes(id) || (sets.length === 1 && !serving.includes(id) && !unanswered.includes(id))) return false;
+  // That holds whoever the members are. But during a change of members, the safekeeper may be getting its replica right now.
+  const hasNone = sets.length === 0 ? !having.includes(id) : sets.length === 1 && !serving.includes(id);
+  if (sealed.includes(id) || (hasNone && !unanswered.includes(id))) return false;
   if (sound.length >= memberCount) return false;
   const others = sound.filter((other) => other !== id);
   return sets.length === 0 ? others.length < quorumSize(memberCount) : !areMajority(others, sets);
