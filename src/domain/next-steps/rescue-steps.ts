@@ -43,7 +43,8 @@ interface Causes {
    * show whether it can read all of the replica's WAL.
    */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
-  ShardsDiffer: { readonly branch: Action };
+  /** `mayBeMixed`: a compute may have started on outdated replicas, and only some shards may have read its WAL. */
+  ShardsDiffer: { readonly branch: Action; readonly mayBeMixed?: boolean | undefined };
   /**
    * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
    * writes a new record. If that has failed, `failure` says why. Otherwise the rescue has not tried, because a compute is connected.
@@ -152,11 +153,13 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   ComputeOnDamaged: ({ timelineId }) => ({
     problem: `A compute writes to a damaged replica, so the pageserver cannot get to the end of the WAL. ${stopCompute(timelineId)}If the pageserver then reads all commits, a rescue keeps the timeline.`,
   }),
-  ShardsDiffer: ({ branch }) =>
-    goOnInBranch(
-      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
-      branch,
-    ),
+  ShardsDiffer: ({ branch, mayBeMixed }) => {
+    const why =
+      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.";
+    const warning =
+      ' If a compute has started since the loss, a new branch may mix old and new data: check it with pg_amcheck.';
+    return goOnInBranch(mayBeMixed === true ? why + warning : why, branch);
+  },
   NoPreviousRecord: ({ timelineId, branch, failure }) => {
     const why =
       'After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there.';

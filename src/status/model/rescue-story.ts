@@ -78,7 +78,9 @@ function whenLost({ times = {}, walReplacedBytes }: RescueEntry, nowMs: number):
   const [after, until, seen] = [times.lostAfter, times.lostUntil, times.lastSeen].map((each) =>
     each === undefined ? undefined : clockOf(each, nowMs),
   );
-  if (after !== undefined && until !== undefined) return `, written between ${after} and ${until}`;
+  // The pageserver's last commit is newer than the lost ones if a compute has since started on outdated replicas.
+  const isReversed = Date.parse(times.lostAfter ?? '') > Date.parse(times.lostUntil ?? '');
+  if (after !== undefined && until !== undefined && !isReversed) return `, written between ${after} and ${until}`;
   if (until !== undefined) return `, written before ${until}`;
   if (after !== undefined) return `, written after ${after}`;
   return seen === undefined || (walReplacedBytes ?? 0) > 0 ? '' : `, last seen at about ${seen}`;
@@ -173,6 +175,9 @@ function whatIsUnknown(entry: RescueEntry) {
     mayLack &&
       entry.skipsRemoteWal === true &&
       'whether remote storage has later commits: the rescue does not read it, because WAL of another history may be there; to keep those files, copy them before new WAL overwrites them',
+    readsRemoteWal(entry) &&
+      parseLsn(entry.committedLsn) === INVALID_LSN &&
+      "whether remote storage has later commits that the rescue cannot use, because the operator knows nothing of this timeline's past; to keep those files, copy them before new WAL overwrites them",
     hasRemoteWalAfterSource(entry) &&
       'whether the WAL in remote storage continues that of the remaining replica: if not, the commits that only remote storage has are lost',
     whatQuarantineMayHave(entry),

@@ -95,3 +95,16 @@ test('a plan warns that remote WAL may not continue the replica which is read fi
   for (const other of [{ source: 1 }, { remoteLsn: '0/200' }])
     expect(told(other)['Unknown']).not.toContain('continues');
 });
+
+test('a plan without any known commit warns that it may leave WAL in remote storage unused', () => {
+  expect(told({ committedLsn: '0/0' })['Unknown']).toMatch(/remote storage .* cannot use.* copy them/);
+  expect(told({ committedLsn: '0/0', survivor: 1 })['Unknown']).not.toContain('cannot use');
+  expect(told({})['Unknown']).not.toContain('cannot use');
+});
+
+test('a loss is not said to lie between two times that are in the wrong order', () => {
+  const when = (lostAfter: string) =>
+    describePosition({ ...PLAN, walLostBytes: 1, times: { lostAfter, lostUntil: at('02:20:00') } }, NOW_MS);
+  expect(when(at('02:10:00'))).toMatch(/written between 02:10:00 UTC and 02:20:00 UTC$/);
+  expect(when(at('02:25:00'))).toMatch(/written before 02:20:00 UTC$/);
+});

@@ -68,7 +68,7 @@ function causeOfRefusal(
         ? { kind: 'ComputeOnDamaged', timelineId }
         : { kind, branch: branch() };
     case 'ShardsDiffer':
-      return { kind, branch: branch() };
+      return { kind, branch: branch(), mayBeMixed: input.hadOutdatedVoters };
     case 'NoPreviousRecord':
       return { kind, timelineId, branch: branch(), failure };
     case 'SafekeeperTooOld':
