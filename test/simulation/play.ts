@@ -133,9 +133,9 @@ class Game {
     if (this.hasFailed) return;
     await world.within(HEALING_S, () => this.referee.isWatching);
     await this.expectRest();
-    const [toldCount, atRest] = [this.story.length, this.outcome()];
+    const [toldCount, restedAtMs] = [this.story.length, world.time.nowMs];
     await this.expectHealing();
-    if (this.story.length > toldCount || this.outcome() !== atRest) await this.expectRest();
+    if (this.story.length > toldCount || world.time.nowMs > restedAtMs) await this.expectRest();
     await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;

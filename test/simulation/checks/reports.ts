@@ -122,7 +122,8 @@ export class Reports {
         isUnderWay(rescueOf(world, timeline)) &&
         (!hasEnoughWitnesses(world, timeline) ||
           contradictsByTerms(world, timeline, id) ||
-          endsBeforeSeeds(world, timeline, id));
+          endsBeforeSeeds(world, timeline, id) ||
+          endsBeforeShard(world, timeline));
       // `isGivenUp` follows the status only at the next periodic check, which also judges whether the retirement was right.
       const isRetired = timeline.isGivenUp || rescueOf(world, timeline)?.phase === 'Retired';
       if (
@@ -292,6 +293,13 @@ function endsBeforeSeeds(world: World, timeline: Timeline, id: number): boolean 
   );
 }
 
+/** No compute runs, and a shard is ahead of every replica. A new compute would give the shards different histories. */
+function endsBeforeShard({ neon, pageserver }: World, timeline: Timeline): boolean {
+  const second = pageserver?.of(timeline).second;
+  const endOf = (id: number) => neon.safekeeper(id).replica(timeline)?.log.end ?? 0;
+  return second !== undefined && !timeline.compute && timeline.members.every((id) => endOf(id) < second.memory);
+}
+
 /** Only a minority has replicas, so there are no commits to pause. Nor can a compute create a majority while `away` restarts. */
 function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): boolean {
   const isOpen = (id: number) => id !== away && !neon.safekeeper(id).seals.has(timeline);
@@ -302,12 +310,14 @@ function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): 
 }
 
 /** No compute streams to replicas whose term histories begin differently, so this one is in no majority that could commit. */
-function beginsAlone({ neon }: World, timeline: Timeline, id: number): boolean {
+function beginsAlone(world: World, timeline: Timeline, id: number): boolean {
+  const { neon, setup } = world;
   const startOn = (each: number) => neon.safekeeper(each).replica(timeline)?.log.history[0]?.start;
   const begins = timeline.members.filter((each) => startOn(each) !== undefined);
   const alike = begins.filter((each) => startOn(each) === startOn(id));
-  // A member with neither a replica nor a seal may get one that fits.
-  const isOpen = ({ disk, seals }: Safekeeper) => !disk.has(timeline) && !seals.has(timeline);
+  // A member with neither a replica nor a seal may get one that fits: from a rescue, or from a compute that uses no generations.
+  const mayGetOne = setup.generations !== 'Everywhere' || isUnderWay(rescueOf(world, timeline));
+  const isOpen = ({ disk, seals }: Safekeeper) => mayGetOne && !disk.has(timeline) && !seals.has(timeline);
   return (
     alike.length < begins.length &&
     !isMajority(timeline.members, (each) => alike.includes(each) || isOpen(neon.safekeeper(each)))

@@ -238,7 +238,7 @@ export class Nodes {
         this.violations.push(`the claim of safekeeper ${id} was deleted while ${other.id} lacked WAL`);
   }
 
-  private terminate(plural: string, name: string): void {
+  terminate(plural: string, name: string): void {
     const deletionTimestamp = formatTimestamp(this.world.time.wallMs);
     if (!this.world.kubernetes.get(plural, name)?.metadata.deletionTimestamp)
       this.world.kubernetes.patch(plural, name, { metadata: { deletionTimestamp, deletionGracePeriodSeconds: 30 } });

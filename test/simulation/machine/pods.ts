@@ -98,7 +98,8 @@ export function allowsEviction(kubernetes: Kubernetes, budget: Stored): boolean 
   const { minAvailable, selector } = budget.spec as Budget;
   const isSelected = ({ metadata }: Stored) =>
     Object.entries(selector.matchLabels).every(([name, value]) => metadata.labels?.[name] === value);
-  return kubernetes.list('pods').filter(isSelected).filter(isReady).length > minAvailable;
+  const isHealthy = (pod: Stored) => isReady(pod) && pod.metadata.deletionTimestamp === undefined;
+  return kubernetes.list('pods').filter(isSelected).filter(isHealthy).length > minAvailable;
 }
 
 function nameOf(ordinal: number): string {

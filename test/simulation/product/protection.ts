@@ -308,7 +308,14 @@ export class Protection {
   private recreate(safekeeper: Safekeeper, keepsDisk: boolean): void {
     const { world } = this;
     world.neon.emit('disruption', safekeeper);
-    if (world.nodes) return world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
+    if (world.nodes) {
+      const uid = this.podOf(safekeeper)?.metadata.uid;
+      world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
+      // The pod of a node that is down stays until its kubelet confirms the end, but no budget counts it any more.
+      if (uid && this.podOf(safekeeper)?.metadata.uid === uid)
+        world.nodes.terminate('pods', `safekeeper-${safekeeper.id}`);
+      return;
+    }
     world.deletePod(safekeeper);
     world.time.after(this.recreateS * 1_000, () => {
       if (safekeeper.podUrl === undefined) world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
