@@ -89,10 +89,13 @@ function contradiction(
 /**
  * Derives the members from a compute's connections. A compute connects to all members, and creates the timeline again on any member that
  * has lost it. So if three safekeepers have a compute, and every other safekeeper responds "not found", those three are the members.
+ *
+ * The connections of a compute whose machine has died look the same, but that compute creates nothing. So nothing is derived if enough
+ * safekeepers have had the timeline for it to have five members.
  */
 function fromCompute(
   observation: Observation,
-  { cluster = [] }: MemberSources,
+  { cluster = [], listedBy = [] }: MemberSources,
   holders: readonly SafekeeperId[],
 ): MemberResolution | undefined {
   const answerOf = (id: SafekeeperId) => observation.get(id)?.answer;
@@ -102,6 +105,7 @@ function fromCompute(
   };
   const areAllSeen =
     holders.length === USUAL_MEMBER_COUNT &&
+    new Set([...holders, ...listedBy]).size < USUAL_MEMBER_COUNT + 2 &&
     holders.every((id) => cluster.includes(id) && hasCompute(id)) &&
     cluster.every((id) => holders.includes(id) || answerOf(id)?.kind === 'NotFound');
   return areAllSeen ? { kind: 'Members', members: plainMembers(holders) } : undefined;

@@ -79,6 +79,14 @@ test('three safekeepers with a compute are the members, where every other one ha
   expect(members({ 1: withCompute, 2: withCompute, 3: LOST, 4: LOST })).toBe('MembersUnknown');
 });
 
+test('three safekeepers with a compute are not taken for the members if five have had the timeline', () => {
+  const withCompute = present({ compute: 'Streaming' });
+  const observation = observe({ 1: withCompute, 2: withCompute, 3: LOST, 4: withCompute, 5: LOST });
+  const members = (listedBy) => resolveMembers(observation, { cluster: ids(1, 2, 3, 4, 5), listedBy }).kind;
+  expect(members(ids(1, 2, 3, 4))).toBe('Members');
+  expect(members(ids(1, 2, 3, 4, 5))).toBe('MembersUnknown');
+});
+
 test('while no replica answers, the last known members count, or a cluster of the usual size', () => {
   expect(resolve({}, { lastKnown: ids(1, 2, 4) })).toBe('Members 1,2,4');
   expect(resolve({}, { cluster: ids(1, 2, 3) })).toBe('Members 1,2,3');
