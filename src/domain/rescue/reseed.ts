@@ -293,7 +293,8 @@ function hasReplayEnded(
   const readForMs = input.nowMs - (input.memory.positions.get(relay.id)?.readSinceMs ?? input.nowMs);
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // If another shard has got further within the relay's WAL, the next record is whole.
+    // Keep waiting if another shard has read further than the slowest one, within the relay's WAL. That shows that the slowest shard's
+    // next record is complete, so that shard can still read it.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
     // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has had time to read from the relay.
     // Otherwise the pageserver may not have connected yet, or only after its position was read.

@@ -117,7 +117,7 @@ function howItGoesOn(entry: RescueEntry) {
       : `from safekeeper ${survivor}, which is copied to the others`,
     readsRemoteWal(entry) && "remote WAL is used only if it is proven to continue the pageserver's WAL",
     waitsFor !== undefined &&
-      'only if the ancestor timeline gets its WAL up to the branch point back; otherwise this timeline is retired',
+      'this timeline goes on only if its ancestor regains the WAL up to the branch point; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
       'if the rescue finds no more WAL, it writes an empty WAL record, which Postgres needs to start; a compute from before the loss then cannot continue',
   ];
