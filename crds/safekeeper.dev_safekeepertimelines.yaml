@@ -472,6 +472,11 @@ spec:
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
+                    shardsAgreeLsn:
+                      description: "Only in a tenant with several shards: the LSN up to which all shards have uploaded the same WAL."
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     startLsn:
                       description: The LSN at which the timeline's WAL starts.
                       maxLength: 17

@@ -53,6 +53,7 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   fingerprint: { codec: FINGERPRINT, entry: 'fingerprint', packed: 'p', write: 'Later' },
   replacedSpan: { codec: SPAN, entry: 'replacedSpan', packed: 's', write: 'AtOnce' },
   oldHorizonLsn: { codec: LSN, entry: 'oldHorizonLsn', packed: 'h', write: 'AtOnce' },
+  shardsAgreeLsn: { codec: LSN, entry: 'shardsAgreeLsn', packed: 'a', write: 'Later' },
 };
 
 /** In the order of a packed line. */

@@ -149,6 +149,9 @@ const baselineSchema = z.object({
         'new WAL has taken it past this LSN, and then sets this field to 0/0.',
     )
     .optional(),
+  shardsAgreeLsn: lsn()
+    .describe('Only in a tenant with several shards: the LSN up to which all shards have uploaded the same WAL.')
+    .optional(),
   resumedTerm: decimal()
     .describe('Term of the compute that kept running through the last rescue, and sent its WAL again.')
     .optional(),

@@ -59,7 +59,9 @@ export function judge(observed: Observed, acted: Acted): Judged {
   followRest(observed, planned);
   const { positions } = record;
   const givenUpLsn = givenUpUploadsEnd(planned.replicas, observed.rescue);
-  record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs(), givenUpLsn) });
+  const ingested = observed.cluster.pageservers?.positions.ingested(observed.timeline);
+  const latest = learnPositions(positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
+  record.learn({ memberFacts, losses, positions: latest });
   if (rescuing?.baseline !== undefined) record.beginAnew(withReplacedEnd(record.positions.baseline, rescuing.baseline));
   learnLostBranches(observed, acted, positions.baseline);
   learnOwedBranchPoint(observed, acted);

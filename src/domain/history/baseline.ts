@@ -74,6 +74,11 @@ export interface Baseline extends History {
    * commits were made.
    */
   readonly replacedSpan?: ReplacedSpan | undefined;
+  /**
+   * Only in a tenant with several shards: every shard has uploaded the same WAL up to this LSN. No crash takes a shard back before it, so
+   * a branch that begins here cannot mix two histories.
+   */
+  readonly shardsAgreeLsn?: Lsn | undefined;
 }
 
 export interface ReplacedSpan {

@@ -9,6 +9,8 @@ export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
   readonly uploadedLsn?: Lsn;
+  /** Whether the tenant has more than one shard. */
+  readonly isSharded?: boolean;
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**

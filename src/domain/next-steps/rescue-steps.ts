@@ -1,6 +1,8 @@
 import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
+import { formatLsn } from '../lsn.ts';
+import type { BranchDoubt } from '../rescue/branch-point.ts';
 import { namePageserver } from './late-rescue.ts';
 import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod, warnOfNoVolume } from './restart.ts';
 import { setRecovery, undoReplacements } from './timeline-steps.ts';
@@ -19,10 +21,13 @@ interface Order {
   readonly value: string;
 }
 
-/**
- * The details that the advice needs, for each kind of cause. `branch` is the request that creates a new branch, which computes then use
- * instead of the lost timeline.
- */
+/** `branch` is the request that creates a new branch, which computes then use instead of the lost timeline. */
+interface NewBranch {
+  readonly branch: Action;
+  readonly doubt?: BranchDoubt | undefined;
+}
+
+/** The details that the advice needs, for each kind of cause. */
 interface Causes {
   RecoveryDisabled: { readonly enable: Action };
   PageserverNotNamed: { readonly hasController: boolean };
@@ -37,19 +42,18 @@ interface Causes {
   FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
   FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
-  WalBehindGap: { readonly branch: Action };
+  WalBehindGap: NewBranch;
   /**
    * A compute writes to a damaged replica. Until the compute stops, the pageserver is always behind that replica, so its position does not
    * show whether it can read all of the replica's WAL.
    */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
-  /** `mayBeMixed`: a compute may have started on outdated replicas, and only some shards may have read its WAL. */
-  ShardsDiffer: { readonly branch: Action; readonly mayBeMixed?: boolean | undefined };
+  ShardsDiffer: NewBranch;
   /**
    * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
    * writes a new record. If that has failed, `failure` says why. Otherwise the rescue has not tried, because a compute is connected.
    */
-  NoPreviousRecord: { readonly timelineId: TimelineId; readonly branch: Action; readonly failure?: string | undefined };
+  NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
   /** The seeds begin after WAL records that change no data, which only the pageserver's memory has. */
   NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
@@ -145,22 +149,20 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     problem: `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}, but spec.members names others. Correct spec.members.`,
     action: { kind: 'SetTimeline', spec: { members: members.map(Number) } },
   }),
-  WalBehindGap: ({ branch }) =>
+  WalBehindGap: (cause) =>
     goOnInBranch(
       'A replica has later WAL that the pageserver cannot read: either there is a gap between the pageserver and that WAL, or that WAL belongs to another history.',
-      branch,
+      cause,
     ),
   ComputeOnDamaged: ({ timelineId }) => ({
     problem: `A compute writes to a damaged replica, so the pageserver cannot get to the end of the WAL. ${stopCompute(timelineId)}If the pageserver then reads all commits, a rescue keeps the timeline.`,
   }),
-  ShardsDiffer: ({ branch, mayBeMixed }) => {
-    const why =
-      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.";
-    const warning =
-      ' If a compute has started since the loss, a new branch may mix old and new data: check it with pg_amcheck.';
-    return goOnInBranch(mayBeMixed === true ? why + warning : why, branch);
-  },
-  NoPreviousRecord: ({ timelineId, branch, failure }) => {
+  ShardsDiffer: (cause) =>
+    goOnInBranch(
+      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
+      cause,
+    ),
+  NoPreviousRecord: ({ timelineId, failure, ...cause }) => {
     const why =
       'After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there.';
     if (failure === undefined)
@@ -169,7 +171,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       };
     return goOnInBranch(
       `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Only if you cannot allow that, give the timeline up.`,
-      branch,
+      cause,
     );
   },
   NothingToUpload: ({ timelineId }) => ({
@@ -225,11 +227,16 @@ export function stepOfRescue(cause: RescueCause): RescueObstacle {
   return (STEPS[cause.kind] as (cause: RescueCause) => RescueObstacle)(cause);
 }
 
-function goOnInBranch(why: string, branch: Action): RescueObstacle {
-  return {
-    problem: `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`,
-    action: branch,
-  };
+function goOnInBranch(why: string, { branch, doubt }: NewBranch): RescueObstacle {
+  const step = `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`;
+  return { problem: doubt === undefined ? step : `${step} ${explainDoubt(doubt)}`, action: branch };
+}
+
+function explainDoubt(doubt: BranchDoubt): string {
+  if (doubt.kind === 'Unproven')
+    return 'If a compute has started since the loss, the branch may mix old and new data: check it with pg_amcheck.';
+  const [lsn, laterLsn] = [doubt.lsn, doubt.laterLsn].map(formatLsn);
+  return `The branch leaves out the commits after ${lsn}, because a compute may have given some shards other WAL there. Only if no compute has started since the loss, change ancestor_start_lsn to ${laterLsn} to keep more commits.`;
 }
 
 function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObstacle {

@@ -2,6 +2,7 @@ import { withAllMembers } from './by-baseline.ts';
 import { acceptLog, type Baseline, withReplacedEnd, withReplacedSpan } from '../history/baseline.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
+import { withAgreedShards } from '../history/shards.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
@@ -173,16 +174,20 @@ export function readableLsn({ baseline, replicas }: Positions): Lsn {
 }
 
 /** Updates the baseline and the replicas' stored positions from the latest read of the replicas. */
-export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, givenUpLsn?: Lsn): Positions {
+export function learnPositions(
+  before: Positions,
+  planned: Planned,
+  wallTimeMs: number,
+  { givenUpLsn, ingested }: { readonly givenUpLsn?: Lsn; readonly ingested?: Ingested | undefined } = {},
+): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
   const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
-  const baseline =
-    next === undefined
-      ? undefined
-      : withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
+  const isWhole = plan.kind === 'Settled';
+  const replaced = next && withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
+  const baseline = replaced && withAgreedShards(before.baseline, replaced, isWhole ? ingested : undefined);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     const hadLsn = committedOn(known, before.baseline);
@@ -200,9 +205,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   };
   // Forget the baseline of a deleted timeline, because the timeline may be created again on purpose.
   const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
-  const isWhole = plan.kind === 'Settled' && baseline !== undefined;
   return {
-    baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
+    baseline: isDeleted ? undefined : isWhole ? baseline && withAllMembers(baseline, witnesses) : baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, withOwed(positionOf(replica), replica, planned)])),
   };
 }

@@ -1,4 +1,3 @@
-import type { Baseline } from '../history/baseline.ts';
 import type { Ingested } from '../history/ingested.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { unprovenForkOf } from '../replicas/conflict.ts';
@@ -6,31 +5,56 @@ import { advisedBranchOf } from './branches.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { Rescue } from './rescue.ts';
 
+type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
+
 /**
  * The LSN at which a database goes on in a new branch if its timeline cannot be rescued. It is the lowest position of any shard, unless
  * the shards may have read different WAL before that position. They may have if they are at different positions, and:
  * - the timeline has two histories, and the slowest shard is not known to follow either. The branch then begins where they diverge.
  * - one history has replaced another, and the slowest shard has not passed the old one's end, so that a shard may still have the old one.
  * - a shard that was ahead of the seeds has not followed the compute on the seeds. The branch then begins where the seeds do.
+ * - a compute could have started on outdated replicas. The branch then begins at the last LSN at which the shards are known to agree.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,
-  baseline: Baseline | undefined,
+  { baseline, hadOutdatedVoters = false }: Known,
   rescue?: Rescue,
 ): Lsn {
   if (lowestLsn === highestLsn) return lowestLsn;
-  const forkLsn = unprovenForkOf(baseline) ?? lowestLsn;
   const span = baseline?.replacedSpan;
   // The span has only the first replacement. `replacedEndLsn` also covers later ones.
   const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
-  const replacedLsn = span !== undefined && lowestLsn <= oldEndLsn ? span.fromLsn : lowestLsn;
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
-  return [forkLsn, replacedLsn, isLeftBehind ? rescue.lsn : lowestLsn].reduce(minLsn, lowestLsn);
+  const bounds = [
+    unprovenForkOf(baseline),
+    lowestLsn <= oldEndLsn ? span?.fromLsn : undefined,
+    isLeftBehind ? rescue.lsn : undefined,
+    hadOutdatedVoters ? baseline?.shardsAgreeLsn : undefined,
+  ];
+  return bounds.filter((each) => each !== undefined).reduce(minLsn, lowestLsn);
+}
+
+/**
+ * What a compute that the operator has not seen means for the advised branch.
+ * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
+ * - `Unproven`: the operator does not know up to where the shards agree, so the branch may mix two histories.
+ */
+export type BranchDoubt =
+  | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
+  | { readonly kind: 'Unproven' };
+
+export function doubtAboutBranch(ingested: Ingested, known: Known, rescue?: Rescue): BranchDoubt | undefined {
+  const { baseline, hadOutdatedVoters = false } = known;
+  if (!hadOutdatedVoters || ingested.lowestLsn === ingested.highestLsn) return undefined;
+  if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven' };
+  const [lsn, laterLsn] = [branchPointOf(ingested, known, rescue), branchPointOf(ingested, { baseline }, rescue)];
+  return lsn < laterLsn ? { kind: 'Earlier', lsn, laterLsn } : undefined;
 }
 
 /** Whether a person has created the branch that the status advises. */
-export function hasAdvisedBranch({ timeline, pageserver, baseline }: RescueInput, rescue?: Rescue): boolean {
+export function hasAdvisedBranch(input: RescueInput, rescue?: Rescue): boolean {
+  const { timeline, pageserver } = input;
   if (pageserver.kind !== 'Position') return false;
-  const id = advisedBranchOf(timeline, branchPointOf(pageserver, baseline, rescue));
+  const id = advisedBranchOf(timeline, branchPointOf(pageserver, input, rescue));
   return pageserver.branches?.some(({ timelineId }) => timelineId === id) === true;
 }

@@ -173,6 +173,6 @@ function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | 
 /** Takes branches off the plan's list of lost ones if the rescue has meanwhile brought back the WAL at which they begin. */
 function withoutRegainedBranches({ pageserver, baseline }: RescueInput, rescue: Rescue): Rescue {
   if (pageserver.kind !== 'Position') return rescue;
-  const keptLsn = minLsn(rescue.lsn, branchPointOf(pageserver, baseline, rescue));
+  const keptLsn = minLsn(rescue.lsn, branchPointOf(pageserver, { baseline }, rescue));
   return { ...rescue, lostBranches: lostBranchesAfter(pageserver, rescue, keptLsn) };
 }

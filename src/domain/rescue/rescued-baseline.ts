@@ -11,9 +11,9 @@ import type { PageserverRescueIn, Rescue, SurvivorRescueIn } from './rescue.ts';
 /** The new baseline to store when the rescue enters `rescue.phase`. Undefined if that phase does not change the baseline. */
 export function baselineAfter(input: RescueInput, rescue: Rescue): Baseline | undefined {
   const next = chosenHistory(input, rescue);
-  const { oldHorizonLsn = INVALID_LSN, replacedEndLsn = INVALID_LSN } = input.baseline ?? {};
+  const { oldHorizonLsn = INVALID_LSN, replacedEndLsn = INVALID_LSN, shardsAgreeLsn } = input.baseline ?? {};
   const ends = [rescue.lsn, rescue.committedLsn, oldHorizonLsn, replacedEndLsn];
-  return next === undefined ? undefined : { ...next, oldHorizonLsn: ends.reduce(maxLsn) };
+  return next === undefined ? undefined : { ...next, oldHorizonLsn: ends.reduce(maxLsn), shardsAgreeLsn };
 }
 
 function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
-import { branchPointOf } from '../../../src/domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutBranch } from '../../../src/domain/rescue/branch-point.ts';
 import { position } from '../../support/domain/rescues.ts';
 
 const APART = position(2_000n, { highestLsn: 3_000n });
@@ -9,16 +9,35 @@ const CONFLICT = { ...BASELINE, conflict: [1n, 2n].map((term) => ({ term, lsn: 4
 
 test('a branch has all WAL that the shards share', () => {
   const followed = { ...BASELINE, replacedBytes: 50n, replacedSpan: { fromLsn: 400n, untilLsn: 450n } };
-  expect(branchPointOf(APART, BASELINE)).toBe(2_000n);
-  expect(branchPointOf(APART, followed)).toBe(2_000n);
-  expect(branchPointOf(position(2_000n), CONFLICT)).toBe(2_000n);
+  expect(branchPointOf(APART, { baseline: BASELINE })).toBe(2_000n);
+  expect(branchPointOf(APART, { baseline: followed })).toBe(2_000n);
+  expect(branchPointOf(position(2_000n), { baseline: CONFLICT })).toBe(2_000n);
 });
 
 test('a branch begins before WAL in which the shards may differ', () => {
   const resuming = (pageserverLsn: bigint) => ({ phase: 'Resuming', lsn: 1_000n, pageserverLsn });
-  expect(branchPointOf(APART, CONFLICT)).toBe(500n);
-  expect(branchPointOf(APART, { ...BASELINE, replacedSpan: { fromLsn: 400n, untilLsn: 2_500n } })).toBe(400n);
-  expect(branchPointOf(APART, proposeHistory(CONFLICT, [], APART))).toBe(500n);
-  expect(branchPointOf(APART, BASELINE, resuming(2_000n))).toBe(1_000n);
-  expect(branchPointOf(APART, BASELINE, resuming(1_500n))).toBe(2_000n);
+  expect(branchPointOf(APART, { baseline: CONFLICT })).toBe(500n);
+  expect(branchPointOf(APART, { baseline: { ...BASELINE, replacedSpan: { fromLsn: 400n, untilLsn: 2_500n } } })).toBe(
+    400n,
+  );
+  expect(branchPointOf(APART, { baseline: proposeHistory(CONFLICT, [], APART) })).toBe(500n);
+  expect(branchPointOf(APART, { baseline: BASELINE }, resuming(2_000n))).toBe(1_000n);
+  expect(branchPointOf(APART, { baseline: BASELINE }, resuming(1_500n))).toBe(2_000n);
+});
+
+test('if a compute could have started on outdated replicas, a branch begins where the shards last agreed', () => {
+  const baseline = { ...BASELINE, shardsAgreeLsn: 300n };
+  const doubted = { baseline, hadOutdatedVoters: true };
+  expect(branchPointOf(APART, { baseline })).toBe(2_000n);
+  expect(doubtAboutBranch(APART, { baseline })).toBeUndefined();
+  expect(branchPointOf(APART, doubted)).toBe(300n);
+  expect(doubtAboutBranch(APART, doubted)).toEqual({ kind: 'Earlier', lsn: 300n, laterLsn: 2_000n });
+  expect(branchPointOf(position(2_000n), doubted)).toBe(2_000n);
+  expect(doubtAboutBranch(position(300n, { highestLsn: 3_000n }), doubted)).toBeUndefined();
+});
+
+test('a branch is unproven if the shards were never seen to agree', () => {
+  const doubted = { baseline: BASELINE, hadOutdatedVoters: true };
+  expect(branchPointOf(APART, doubted)).toBe(2_000n);
+  expect(doubtAboutBranch(APART, doubted)).toEqual({ kind: 'Unproven' });
 });

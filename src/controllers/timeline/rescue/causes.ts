@@ -10,7 +10,7 @@ import { answersOf, hasAnswered } from '../../../domain/observation.ts';
 import { isConnected } from '../../../domain/recovery/fence.ts';
 import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import { branchPointOf } from '../../../domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutBranch } from '../../../domain/rescue/branch-point.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -43,11 +43,11 @@ function causeOfRefusal(
   const { cluster, timeline } = observed;
   const { tenantId, timelineId } = timeline;
   const controller = cluster.spec.storageController;
-  const branch = () =>
-    createBranch(
-      observed,
-      pageserver.kind === 'Position' ? branchPointOf(pageserver, input.baseline, observed.rescue) : undefined,
-    );
+  const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const branch = () => ({
+    branch: createBranch(observed, position && branchPointOf(position, input, observed.rescue)),
+    doubt: position && doubtAboutBranch(position, input, observed.rescue),
+  });
   switch (kind) {
     case 'PageserverNotNamed':
       return { kind, hasController: controller !== undefined };
@@ -66,11 +66,11 @@ function causeOfRefusal(
     case 'WalBehindGap':
       return input.replicas.some(({ state, status }) => state === 'Damaged' && status?.compute === 'Streaming')
         ? { kind: 'ComputeOnDamaged', timelineId }
-        : { kind, branch: branch() };
+        : { kind, ...branch() };
     case 'ShardsDiffer':
-      return { kind, branch: branch(), mayBeMixed: input.hadOutdatedVoters };
+      return { kind, ...branch() };
     case 'NoPreviousRecord':
-      return { kind, timelineId, branch: branch(), failure };
+      return { kind, timelineId, failure, ...branch() };
     case 'SafekeeperTooOld':
       return { kind, pods: members.all.map((each) => podStopOf(observed, each)) };
     case 'PodNotRestartable':

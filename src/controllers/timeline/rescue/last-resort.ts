@@ -28,7 +28,9 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
     return { kind: 'PageserverNotNamed', hasController: cluster.spec.storageController !== undefined };
   const answer = cluster.pageservers.positions.read(timeline)?.answer;
   if (answer?.kind !== 'Position') return undefined;
-  const lsn = branchPointOf(answer, context.record.positions.baseline, rescue);
+  const { positions, memberFacts } = context.record;
+  const known = { baseline: positions.baseline, hadOutdatedVoters: memberFacts.hadOutdatedVoters };
+  const lsn = branchPointOf(answer, known, rescue);
   return { kind: 'Branch', lsn, request: createBranch(context, lsn) };
 }
 
