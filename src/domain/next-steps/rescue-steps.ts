@@ -2,7 +2,7 @@ import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { formatLsn } from '../lsn.ts';
-import type { BranchDoubt } from '../rescue/branch-point.ts';
+import type { ShardDoubt } from '../rescue/branch-point.ts';
 import { namePageserver } from './late-rescue.ts';
 import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod, warnOfNoVolume } from './restart.ts';
 import { setRecovery, undoReplacements } from './timeline-steps.ts';
@@ -24,7 +24,7 @@ interface Order {
 /** `branch` is the request that creates a new branch, which computes then use instead of the lost timeline. */
 interface NewBranch {
   readonly branch: Action;
-  readonly doubt?: BranchDoubt | undefined;
+  readonly doubt?: ShardDoubt | undefined;
 }
 
 /** The details that the advice needs, for each kind of cause. */
@@ -232,7 +232,7 @@ function goOnInBranch(why: string, { branch, doubt }: NewBranch): RescueObstacle
   return { problem: doubt === undefined ? step : `${step} ${explainDoubt(doubt)}`, action: branch };
 }
 
-function explainDoubt(doubt: BranchDoubt): string {
+function explainDoubt(doubt: ShardDoubt): string {
   if (doubt.kind === 'Unproven')
     return 'If a compute has started since the loss, the branch may mix old and new data: check it with pg_amcheck.';
   const [lsn, laterLsn] = [doubt.lsn, doubt.laterLsn].map(formatLsn);

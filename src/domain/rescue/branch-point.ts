@@ -39,11 +39,11 @@ export function branchPointOf(
  * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
  * - `Unproven`: the operator does not know up to where the shards agree, so the branch may mix two histories.
  */
-export type BranchDoubt =
+export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
   | { readonly kind: 'Unproven' };
 
-export function doubtAboutBranch(ingested: Ingested, known: Known, rescue?: Rescue): BranchDoubt | undefined {
+export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Rescue): ShardDoubt | undefined {
   const { baseline, hadOutdatedVoters = false } = known;
   if (!hadOutdatedVoters || ingested.lowestLsn === ingested.highestLsn) return undefined;
   if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven' };

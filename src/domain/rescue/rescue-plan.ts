@@ -8,6 +8,7 @@ import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
+import type { Baseline } from '../history/baseline.ts';
 import { hasWal } from '../history/history.ts';
 import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
@@ -205,11 +206,19 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     ),
   };
   const refusal = refusalOf(input, plan);
-  // If the timeline can only be retired, leave the lost commits out of the plan's id. A compute may still be writing to a replica that
-  // the rescue cannot use, or for one of the shards, so the id would keep changing. That is safe, because retiring deletes no WAL.
-  const uncounted = { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
-  const bound = refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' ? uncounted : plan;
+  const bound = withoutGrowingLoss(plan, refusal, baseline);
   return { ...plan, ...identify(input, bound, withLastRescue(salt, baseline?.rescue), earlier), refusal };
+}
+
+/** The plan as its id covers it. The id leaves out a loss that grows with every commit, because no decision would ever match it. */
+function withoutGrowingLoss(plan: Draft, refusal: RescueRefusal | undefined, baseline: Baseline | undefined): Draft {
+  // The timeline can only be retired, which deletes no WAL. A compute may still be writing to a replica that the rescue cannot use, or for
+  // one of the shards.
+  if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer')
+    return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
+  // The baseline grows with the commits of a compute that the plan gives up as a whole.
+  const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
+  return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
 }
 
 /**

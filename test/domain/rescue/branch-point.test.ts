@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
-import { branchPointOf, doubtAboutBranch } from '../../../src/domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
 import { position } from '../../support/domain/rescues.ts';
 
 const APART = position(2_000n, { highestLsn: 3_000n });
@@ -29,15 +29,15 @@ test('if a compute could have started on outdated replicas, a branch begins wher
   const baseline = { ...BASELINE, shardsAgreeLsn: 300n };
   const doubted = { baseline, hadOutdatedVoters: true };
   expect(branchPointOf(APART, { baseline })).toBe(2_000n);
-  expect(doubtAboutBranch(APART, { baseline })).toBeUndefined();
+  expect(doubtAboutShards(APART, { baseline })).toBeUndefined();
   expect(branchPointOf(APART, doubted)).toBe(300n);
-  expect(doubtAboutBranch(APART, doubted)).toEqual({ kind: 'Earlier', lsn: 300n, laterLsn: 2_000n });
+  expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Earlier', lsn: 300n, laterLsn: 2_000n });
   expect(branchPointOf(position(2_000n), doubted)).toBe(2_000n);
-  expect(doubtAboutBranch(position(300n, { highestLsn: 3_000n }), doubted)).toBeUndefined();
+  expect(doubtAboutShards(position(300n, { highestLsn: 3_000n }), doubted)).toBeUndefined();
 });
 
 test('a branch is unproven if the shards were never seen to agree', () => {
   const doubted = { baseline: BASELINE, hadOutdatedVoters: true };
   expect(branchPointOf(APART, doubted)).toBe(2_000n);
-  expect(doubtAboutBranch(APART, doubted)).toEqual({ kind: 'Unproven' });
+  expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Unproven' });
 });

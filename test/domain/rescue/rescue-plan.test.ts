@@ -124,6 +124,17 @@ test.each([
   expect(situation({ ...ALL_LOST, 1: old }, { baseline }).plan.foreignTerm).toBe(foreignTerm);
 });
 
+test('the id of a plan stays while the baseline follows a compute that the plan gives up', () => {
+  const planAt = (end: number) => {
+    const log = changed(written(end, [2, 2_000]), { compute: 'Streaming' });
+    const baseline = baselineOf(log, { replacedBytes: 0n });
+    return situation({ 1: log, 2: written(1_000, [1, 100]), 3: LOST }, { baseline }).plan;
+  };
+  const [earlier, later] = [planAt(3_000), planAt(4_000)];
+  expect(lostBytesOf(later) - lostBytesOf(earlier)).toBe(1_000n);
+  expect(later).toMatchObject({ id: earlier.id, refusal: undefined });
+});
+
 test('a compute that is still sending WAL is not taken for one without it', () => {
   const each = at(800, { compute: 'Streaming' });
   const { plan } = situation({ 1: each, 2: each, 3: LOST }, { sinceMs: NOW_MS, memory: EMPTY_MEMORY });

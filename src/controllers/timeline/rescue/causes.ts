@@ -10,7 +10,7 @@ import { answersOf, hasAnswered } from '../../../domain/observation.ts';
 import { isConnected } from '../../../domain/recovery/fence.ts';
 import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import { branchPointOf, doubtAboutBranch } from '../../../domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutShards } from '../../../domain/rescue/branch-point.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -46,7 +46,7 @@ function causeOfRefusal(
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
   const branch = () => ({
     branch: createBranch(observed, position && branchPointOf(position, input, observed.rescue)),
-    doubt: position && doubtAboutBranch(position, input, observed.rescue),
+    doubt: position && doubtAboutShards(position, input, observed.rescue),
   });
   switch (kind) {
     case 'PageserverNotNamed':
