@@ -50,7 +50,10 @@ export class World {
   readonly trace: ((line: string) => void) | undefined;
   private readonly random: Random;
   /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. With their flags. */
-  private readonly restoring = new Map<Safekeeper, { repair?: Timeline; members?: number[] } | undefined>();
+  private readonly restoring = new Map<
+    Safekeeper,
+    { repair?: Timeline; members?: number[]; peers?: number[] } | undefined
+  >();
   readonly pods = new Pods(this.kubernetes);
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
@@ -202,8 +205,8 @@ export class World {
   }
 
   /** Stops a safekeeper that has no `restore` container, runs `restore --repair` on its disk, and starts it. */
-  repairByHand(safekeeper: Safekeeper, timeline: Timeline | undefined, members?: number[]): void {
-    this.restoring.set(safekeeper, { repair: timeline, ...(members && { members }) });
+  repairByHand(safekeeper: Safekeeper, timeline: Timeline | undefined, members?: number[], peers?: number[]): void {
+    this.restoring.set(safekeeper, { repair: timeline, peers, ...(members && { members }) });
     this.restart(safekeeper);
   }
 
@@ -252,11 +255,13 @@ export class World {
   private async runRestore(safekeeper: Safekeeper, pod: RestoreFlags['pod']): Promise<void> {
     const restore = new Restore(this.neon, safekeeper, this.hostOf('restore'));
     const { members } = this.neon.liveTimelines[0] ?? this.neon.timelines[0]!;
+    const { peers = [], ...byHand } = this.restoring.get(safekeeper) ?? {};
+    const named = new Set([...this.inService, ...peers.map((id) => this.neon.safekeeper(id))]);
     const byFlags = {
-      peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
+      peerUrls: [...named].filter((peer) => peer !== safekeeper).map(({ url }) => url),
       // Other numbers than three have to be declared.
       members: this.setup.generations === 'None' && members.length !== 3 ? members : undefined,
-      ...this.restoring.get(safekeeper),
+      ...byHand,
     };
     const storageControllerUrl = this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined;
     safekeeper.initContainer = restore;

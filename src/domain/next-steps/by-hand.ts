@@ -82,9 +82,9 @@ const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
   BadReplica: ({ id, members, origin }) => {
-    const flags = members === undefined ? '' : ` with --members ${members.join()}`;
+    const flags = members === undefined ? '' : `--members ${members.join()} and `;
     return {
-      text: `Stop safekeeper ${id}, run ${MENTIONS.restoreRepair} for this timeline${flags} on its disk, and start it again`,
+      text: `Stop safekeeper ${id}. On its disk, run ${MENTIONS.restoreRepair} for this timeline with ${flags}a --peer for each other member. Then start the safekeeper again`,
       note: origin === undefined ? undefined : NOTES_ON_ORIGIN[origin],
     };
   },

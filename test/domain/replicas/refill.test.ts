@@ -165,7 +165,9 @@ describe('a replica that a compute created again in a timeline with generations'
   test('is no reason for advice about computes when it has the configuration: its disk is an old one', () => {
     const [idle, old] = [led({ compute: 'None', peerHorizonLsn: 600 }), created({ membership, flushLsn: 500 })];
     const { message } = plan({ 1: idle, 2: idle, 3: old }) as Extract<Plan, { kind: 'Blocked' }>;
-    expect(message).toMatch(/run restore --repair for this timeline on its disk, and start it again\.$/);
+    expect(message).toMatch(
+      /run restore --repair for this timeline with a --peer for each other member\. Then start the safekeeper again\.$/,
+    );
     const missing = plan({ 1: idle, 2: idle, 3: created() }) as Extract<Plan, { kind: 'Blocked' }>;
     expect(missing.message).toContain('with g#N:');
   });

@@ -76,12 +76,14 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'restarts with restore': {
-    words: /run restore --repair( for this timeline with --members \S+)?|Restart safekeeper \d+ with restore/,
+    words:
+      /run restore --repair( for this timeline with (--members \S+ and )?a --peer)?|Restart safekeeper \d+ with restore/,
     applies: ({ protection }, { timeline, lead }) =>
       protection === undefined && (timeline !== undefined || !lead.includes('--members')),
     perform(world, { safekeepers, timeline, lead }) {
-      const members = /--members (\S+)$/.exec(lead)?.[1]?.split(',').map(Number);
-      for (const each of safekeepers) world.repairByHand(each, timeline, members);
+      const members = /--members (\S+) and a --peer$/.exec(lead)?.[1]?.split(',').map(Number);
+      const peers = lead.endsWith('a --peer') ? (members ?? timeline?.members) : undefined;
+      for (const each of safekeepers) world.repairByHand(each, timeline, members, peers);
     },
   },
   restarts: {
