@@ -256,6 +256,8 @@ export class Safety {
         other !== undefined && other.term <= leader.term && other.membership.generation === leader.membership.generation
       );
     };
+    // A plan has given up what this compute's earlier replicas acknowledged, and it can commit no more.
+    if (timeline.compute!.isGivenUp && !timeline.members.some(wouldAccept)) return false;
     return hasAcknowledged(recipient.id) && isQuorum(leader.membership, (id) => hasAcknowledged(id) || wouldAccept(id));
   }
 }
