@@ -32,7 +32,9 @@ export class ShardChecks {
 
     const lowest = Math.min(...pageserver.shardsOf(timeline).map(({ memory }) => memory));
     // Without seals and generations, a new compute creates empty replicas, which elect it with or without a rescue.
-    const mayCreateVoters = !world.setup.isProtected && world.setup.generations !== 'Everywhere';
+    // A pod without a volume gets no `restore`, and so no seals.
+    const hasSeals = world.setup.isProtected && world.setup.volume !== 'None';
+    const mayCreateVoters = !hasSeals && world.setup.generations !== 'Everywhere';
     if (phase === 'Resuming' && !pageserver.doShardsAgree(timeline, lowest))
       yield {
         kind: 'a rescue gives the shards different histories',
