@@ -2,7 +2,8 @@ import { Failure } from '../../base/failure.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { possibleFork } from '../../domain/replicas/conflict.ts';
 import { dependsOnMemory, type Ingested } from '../../domain/history/ingested.ts';
-import { SEGMENT_BYTES } from '../../domain/lsn.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { type Lsn, SEGMENT_BYTES } from '../../domain/lsn.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './pageserver-commits.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -12,8 +13,8 @@ import type { ReconcileContext } from './steps.ts';
 
 /**
  * If the pageserver has stopped advancing, checks whether its position lies in the middle of a WAL record of a replica. Such a position
- * shows that the pageserver and the replica have different histories. Returns the pageserver's position, with the result of the check in
- * `isWithinRecord`.
+ * shows that the pageserver and the replica have different histories. Both the slowest and the furthest shard are checked. Returns the
+ * pageserver's position, with the result of the check in `withinRecordLsn`.
  */
 export async function checkPageserverHistory(
   context: ReconcileContext,
@@ -24,33 +25,47 @@ export async function checkPageserverHistory(
   const { cluster, record, timeline } = context;
   const positions = cluster.pageservers?.positions;
   if (positions === undefined || ingested === undefined) return ingested;
-  const { lowestLsn, shortfall } = ingested;
+  const { lowestLsn, highestLsn, shortfall } = ingested;
   // Read the pageserver's position now, without waiting for the periodic read, if some WAL exists only in the pageserver's memory. A crash
   // of the pageserver would lose that WAL, and the safekeepers' statuses would not show the crash.
   const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
   if (shortfall === undefined && dependsOnMemory(starts, ingested)) positions.read(timeline);
   const { baseline } = record.positions;
-  const replicas = answersOf(observation).filter(({ status }) => {
-    const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
-    // Once a rescue is planned, check a replica only if its history may diverge before `baseline.endLsn`. WAL that diverges after that LSN
-    // was written in a term that the baseline lacks, and the rescue's plan notices an unknown term without this check.
-    return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
-  });
+  const replicasAt = (position: Lsn) =>
+    answersOf(observation).flatMap(({ id, status }) => {
+      const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, position) : undefined;
+      // Once a rescue is planned, check a replica only if its history may diverge before `baseline.endLsn`. WAL that diverges after that
+      // LSN was written in a term that the baseline lacks, and the rescue's plan notices an unknown term without this check.
+      return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn)) ? id : [];
+    });
+  const open = [...new Set([lowestLsn, highestLsn])].filter((position) => replicasAt(position).length > 0);
   const onStill = () => cluster.enqueue(record, 'user');
-  if (replicas.length === 0 || !positions.standsUnchecked(timeline, lowestLsn, onStill)) return ingested;
-  let isProven = false;
-  for (const { id } of replicas) {
-    const readByte = byteReaderOf(context, id, signal);
-    const isWithin = await isWithinRecord(readByte, lowestLsn, SEGMENT_BYTES).catch(ignoreFailure);
-    signal.throwIfAborted();
-    if (isWithin === false) {
-      positions.noteChecked(timeline, lowestLsn);
-      return ingested;
-    }
-    // Wrong bytes in a damaged replica can look like the middle of a record, so such a replica proves nothing.
-    isProven ||= isWithin === true && !record.memberFacts.damaged.includes(id);
+  if (open.length === 0 || !positions.standsUnchecked(timeline, lowestLsn, onStill)) return ingested;
+  for (const position of open) {
+    const isWithin = await splitsRecordOn(context, replicasAt(position), position, signal);
+    if (isWithin === true) return { ...ingested, withinRecordLsn: position };
+    if (isWithin === false) positions.noteChecked(timeline, position);
   }
-  return { ...ingested, isWithinRecord: isProven };
+  return ingested;
+}
+
+/** False if a record begins at `position` on any of the replicas. Undefined if no replica proves either. */
+async function splitsRecordOn(
+  context: ReconcileContext,
+  ids: readonly SafekeeperId[],
+  position: Lsn,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  let isProven = false;
+  for (const id of ids) {
+    const readByte = byteReaderOf(context, id, signal);
+    const isWithin = await isWithinRecord(readByte, position, SEGMENT_BYTES).catch(ignoreFailure);
+    signal.throwIfAborted();
+    if (isWithin === false) return false;
+    // Wrong bytes in a damaged replica can look like the middle of a record, so such a replica proves nothing.
+    isProven ||= isWithin === true && !context.record.memberFacts.damaged.includes(id);
+  }
+  return isProven ? true : undefined;
 }
 
 function ignoreFailure(error: unknown): undefined {

@@ -18,8 +18,8 @@ export interface Ingested {
    * stored.
    */
   readonly shortfall?: Shortfall | undefined;
-  /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the baseline's history. */
-  readonly isWithinRecord?: boolean | undefined;
+  /** The position of a shard, if it is in the middle of a WAL record on the replicas that have the baseline's history. */
+  readonly withinRecordLsn?: Lsn | undefined;
 }
 
 export interface Shortfall {

@@ -74,7 +74,7 @@ function conflictWithPageserver(
   if (known === undefined || ingested === undefined) return undefined;
   for (const log of logs) {
     const fork =
-      (ingested.isWithinRecord === true ? possibleFork(known, log, ingested.lowestLsn) : undefined) ??
+      (ingested.withinRecordLsn === undefined ? undefined : possibleFork(known, log, ingested.withinRecordLsn)) ??
       forkAtCommit(known, log, ingested.lowestLsn);
     if (fork !== undefined) return cutBack({ ...known, readAtMs }, fork, [log, ...logs]);
   }
@@ -105,11 +105,13 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
-  if (minLsn(log.commitLsn, log.flushLsn) <= ingestedLsn + LINK_END_BYTES_MAX) return undefined;
-  const { terms, endLsn } = historyOf(log, Infinity);
+  const { kind, sharedLsn } = relate(known, log);
+  // A safekeeper that restarts forgets its latest commit position. What its log shares with the baseline is committed all the same.
+  const commitLsn = maxLsn(minLsn(log.commitLsn, log.flushLsn), sharedLsn);
+  if (kind === 'Other' || commitLsn <= ingestedLsn + LINK_END_BYTES_MAX) return undefined;
+  const { terms, endLsn } = historyOf({ ...log, commitLsn }, Infinity);
   const [last, earlier] = terms.filter((each) => each.lsn <= ingestedLsn).toReversed();
   if (last === undefined || last.lsn === ingestedLsn) return undefined;
-  if (relate(known, log).kind === 'Other') return undefined;
   const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };
   return { lsn: last.lsn, own, other: { term: earlier?.term ?? INITIAL_TERM, lsn: ingestedLsn } };
 }

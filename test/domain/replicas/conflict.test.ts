@@ -9,13 +9,13 @@ test.each([
   ['a later term', written(2_000, [2, 100], [3, 500]), 500n],
   ['the only term', written(2_000, [3, 100]), 100n],
 ])('a pageserver within a record of %s has another history', (_name, answer, forkLsn) => {
-  const conflictIf = (isWithinRecord: boolean) =>
+  const conflictIf = (withinRecordLsn?: bigint) =>
     findConflict(baselineOf(answer), [logOf(answer)], true, {
       wallTimeMs: 0,
-      ingested: position(1_000n, { isWithinRecord }),
+      ingested: position(1_000n, { withinRecordLsn }),
     });
-  expect(conflictIf(true)).toMatchObject({ endLsn: forkLsn, conflict: [{ lsn: 1_000n }, { term: 3n, lsn: 2_000n }] });
-  expect(conflictIf(false)).toBeUndefined();
+  expect(conflictIf(1_000n)).toMatchObject({ endLsn: forkLsn, conflict: [{ lsn: 1_000n }, { term: 3n, lsn: 2_000n }] });
+  expect(conflictIf()).toBeUndefined();
 });
 
 test.each([
