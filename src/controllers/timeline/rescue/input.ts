@@ -5,6 +5,7 @@ import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.t
 import type { Members } from '../../../domain/members/members.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import { type RescueInput, type RescuePlan, type StorageReader } from '../../../domain/rescue/rescue-plan.ts';
+import { withAgreedShards } from '../../../domain/history/shards.ts';
 import { proposeHistory } from '../../../domain/replicas/conflict.ts';
 import { showsNothingAfter, wasAtRest } from '../../../domain/rescue/last-commits.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -100,10 +101,12 @@ export function lastCommitOf(
  * The baseline that the rescue works with. If the replicas have two conflicting histories, a new plan chooses one of them. A rescue that is
  * already under way does not choose, because the person agreed to it before the second history was known.
  */
-function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
-  if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
+function historyFor({ rescue, record }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
-  return proposeHistory(planned.baseline, logs, pageserver);
+  const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
+  const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
+  // Where the shards last agreed holds for every history.
+  return chosen && withAgreedShards(record.positions.baseline, chosen);
 }
 
 /**
