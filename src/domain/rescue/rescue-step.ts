@@ -28,7 +28,7 @@ export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep |
     interrupt(input, rescue) ??
     unlessInVain(input, rescue, stepOfPhase(input, rescue));
   return (
-    resetSetting(rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? retireIfGivenUp(input, rescue, step) ?? step
+    resetSetting(rescue, step) ?? retireIfGivenUp(input, rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? step
   );
 }
 

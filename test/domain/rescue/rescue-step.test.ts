@@ -76,6 +76,15 @@ test('a rescue is not abandoned while its tombstones would pass for a deletion',
   expect(stepAt({ 1: LOST, 2: LOST, 3: found }, stored)).toMatchObject({ rescue: { phase: 'Abandoned' } });
 });
 
+test('the last resort also ends a rescue that waits for its tombstones to be cleared', () => {
+  const found = written(2_000, [3, 100]);
+  const stored = { id: 'abc', phase: 'Seeding', term: 3n, startedMs: WALL_MS - 3_600_000 };
+  const step = (order: string) =>
+    stepAt({ 1: EXCLUDED, 2: LOST, 3: found }, stored, { decision: { id: 'abc', order } });
+  expect(step('Begin')).toMatchObject({ kind: 'Reopen' });
+  expect(step('Retire')).toMatchObject({ rescue: { phase: 'Retired' } });
+});
+
 test("the tenant's setting is put back while the rescue waits for anything but the pageserver", () => {
   const [stored, pageserver] = [{ checkpointTimeout: '9m' }, position(1_000n, { isUploaded: false })];
   expect(stepAt(ALL_LOST, stored, { pageserver })).toEqual({ kind: 'ForceUpload' });
