@@ -58,10 +58,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followRest(observed, planned);
   const { positions } = record;
-  const givenUpLsn = givenUpUploadsEnd(planned.replicas, observed.rescue);
-  const ingested = observed.cluster.pageservers?.positions.ingested(observed.timeline);
-  const latest = learnPositions(positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
-  record.learn({ memberFacts, losses, positions: latest });
+  record.learn({ memberFacts, losses, positions: latestPositions(observed, planned) });
   if (rescuing?.baseline !== undefined) record.beginAnew(withReplacedEnd(record.positions.baseline, rescuing.baseline));
   learnLostBranches(observed, acted, positions.baseline);
   learnOwedBranchPoint(observed, acted);
@@ -84,6 +81,12 @@ export function judge(observed: Observed, acted: Acted): Judged {
   };
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+function latestPositions({ cluster, timeline, record, rescue, clock }: Observed, planned: Acted['planned']) {
+  const givenUpLsn = givenUpUploadsEnd(planned.replicas, rescue);
+  const ingested = cluster.pageservers?.positions.ingested(timeline);
+  return learnPositions(record.positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
 }
 
 function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {

@@ -2,7 +2,7 @@ import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import type { Baseline } from './baseline.ts';
 import type { Ingested } from './ingested.ts';
 
-// Keeps track of the LSN up to which all shards of a tenant have the same history ("Shards" in docs/internals/rescue.md).
+// Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
  * Updates `shardsAgreeLsn`. `ingested` is given only while the timeline has all its replicas, so that the shards' uploads have the

@@ -185,9 +185,11 @@ export function learnPositions(
   const kept = forcedLog(planned);
   const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
-  const isWhole = plan.kind === 'Settled';
-  const replaced = next && withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, next, givenUpLsn));
-  const baseline = replaced && withAgreedShards(before.baseline, replaced, isWhole ? ingested : undefined);
+  const withPast = (latest: Baseline) => {
+    const replaced = withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, latest, givenUpLsn));
+    return withAgreedShards(before.baseline, replaced, plan.kind === 'Settled' ? ingested : undefined);
+  };
+  const baseline = next === undefined ? undefined : withPast(next);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     const hadLsn = committedOn(known, before.baseline);
@@ -205,8 +207,9 @@ export function learnPositions(
   };
   // Forget the baseline of a deleted timeline, because the timeline may be created again on purpose.
   const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
+  const isWhole = plan.kind === 'Settled' && baseline !== undefined;
   return {
-    baseline: isDeleted ? undefined : isWhole ? baseline && withAllMembers(baseline, witnesses) : baseline,
+    baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, withOwed(positionOf(replica), replica, planned)])),
   };
 }

@@ -43,11 +43,7 @@ function causeOfRefusal(
   const { cluster, timeline } = observed;
   const { tenantId, timelineId } = timeline;
   const controller = cluster.spec.storageController;
-  const position = pageserver.kind === 'Position' ? pageserver : undefined;
-  const branch = () => ({
-    branch: createBranch(observed, position && branchPointOf(position, input, observed.rescue)),
-    doubt: position && doubtAboutShards(position, input, observed.rescue),
-  });
+  const branch = () => newBranch(observed, input);
   switch (kind) {
     case 'PageserverNotNamed':
       return { kind, hasController: controller !== undefined };
@@ -80,6 +76,15 @@ function causeOfRefusal(
     case 'BranchPointLost':
       return { kind };
   }
+}
+
+function newBranch(observed: Observed, input: RescueInput) {
+  const { pageserver } = input;
+  if (pageserver.kind !== 'Position') return { branch: createBranch(observed, undefined) };
+  return {
+    branch: createBranch(observed, branchPointOf(pageserver, input, observed.rescue)),
+    doubt: doubtAboutShards(pageserver, input, observed.rescue),
+  };
 }
 
 /** Why fewer than a majority of the members can take part. A member may be running, and yet have a replica that it cannot load. */

@@ -106,7 +106,7 @@ function historyFor({ rescue, record }: Observed, planned: Decision['planned'], 
   const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
   const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
   // Where the shards last agreed holds for every history.
-  return chosen && withAgreedShards(record.positions.baseline, chosen);
+  return chosen === undefined ? undefined : withAgreedShards(record.positions.baseline, chosen);
 }
 
 /**
