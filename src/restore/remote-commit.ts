@@ -3,7 +3,7 @@ import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
 import { type History, isAtStart } from '../domain/history/history.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import { NO_COMMIT, type Seed } from '../domain/rescue/seed.ts';
-import { findLastCommit } from '../safekeeper/wal/last-commit.ts';
+import { findLastCommit, hasNothingBefore } from '../safekeeper/wal/last-commit.ts';
 import { segmentNumber } from '../safekeeper/wal/wal-segment.ts';
 import type { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 
@@ -45,13 +45,10 @@ export async function hasPageserverCommit(
     }
     return (await pieces.get(from))?.[Number(position - from)];
   };
-  const commit = await findLastCommit(
-    { startLsn, endLsn, segmentBytes: SEGMENT_BYTES, readByte },
-    seed.lsn,
-    RECORDS_MAX,
-  );
+  const wal = { startLsn, endLsn, segmentBytes: SEGMENT_BYTES, readByte };
+  const commit = await findLastCommit(wal, seed.lsn, RECORDS_MAX);
   // If a rescue or a compute has created the timeline again at the seed's position, there is no earlier commit to find. Accept the WAL
   // then.
-  if (commit === undefined) return isAtStart(seed.lsn, history?.startLsn);
+  if (commit === undefined) return isAtStart(seed.lsn, history?.startLsn) || (await hasNothingBefore(wal, seed.lsn));
   return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, [commit]) === 'Yes';
 }

@@ -178,6 +178,27 @@ async function rollBackBesideUploads(site: Site): Promise<void> {
   await kubernetes.command('rescue', '--yes');
 }
 
+/** The pageserver is still where the first rescue began, so the WAL in remote storage has no earlier commit to compare. */
+async function forgetFirstRescue(site: Site): Promise<void> {
+  const { main } = site;
+  const kubernetes = site.kubernetes!;
+  const kept = await upload(site, main, 'Busy');
+  await main.commits();
+  for (const id of IDS) site.safekeeper(id).flags = ['--partial-backup-timeout=3s'];
+  await reboot(site);
+  main.keepOnly(kept);
+  await untilPlanned(site, main);
+  await kubernetes.command('rescue', '--yes');
+  await main.start();
+  await commitAndUpload(site, main);
+  await reboot(site);
+  await untilPlanned(site, main);
+  await kubernetes.installAnew();
+  const plan = await untilPlanned(site, main);
+  site.check(plan.committedLsn === '0/0', `the operator still knows the timeline: ${JSON.stringify(plan)}`);
+  await kubernetes.command('rescue', '--yes');
+}
+
 const FOREIGN_SEGMENT = { isRescue: true, needsOperator: true, play: leaveForeignSegment };
 
 export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
@@ -204,6 +225,12 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
     isRescue: true,
     needsOperator: true,
     play: rollBackBesideUploads,
+  },
+
+  'rescue: the node reboots twice, and the operator has forgotten the first rescue': {
+    isRescue: true,
+    needsOperator: true,
+    play: forgetFirstRescue,
   },
 
   'rescue: the node of an idle database reboots, and remote storage has only a record without data': {

@@ -132,6 +132,16 @@ test("WAL is taken only if it has the pageserver's last commit, also from an ear
   expect([await taken({ ...other, lsn: START }), await taken(other, { startLsn: SEED.lsn })]).toEqual([50, undefined]);
 });
 
+test('WAL that has only zeros before the seed is taken without a stored start, but not WAL with a hole before it', async () => {
+  const withZeros = (from: Lsn, until: Lsn) =>
+    Buffer.from(WAL.subarray(0, SEGMENT_BYTES)).fill(0, Number(from - ONE), Number(until - ONE));
+  const seed = { lastCommitUs: COMMIT_US + 1n };
+  uploadWhole(withZeros(end(4), end(5)));
+  expect(await taken(seed)).toBe(32);
+  uploadWhole(withZeros(end(3), end(4)));
+  expect(await taken(seed)).toBeUndefined();
+});
+
 /** The first segment of a history that has records of this size behind the seed. */
 function forkedSegment(sizeBytes: number): Buffer {
   const bytes = Buffer.alloc(2 * SEGMENT_BYTES);

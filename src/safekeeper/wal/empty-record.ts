@@ -12,15 +12,18 @@ import { RECORD_CHECKSUM_OFFSET, RECORD_HEADER_BYTES, RECORD_INFO_OFFSET } from 
 const XLOG_NOOP_INFO = 0x20;
 const POSTGRES_TIMELINE = 1;
 
-/**
- * The WAL from `at` to the end of one record that changes nothing, with the header of a page that begins in it. Like the first record
- * of a branch it names no previous one.
- */
-export function encodeEmptyRecord(at: Lsn, magic: number, segmentBytes: number): Buffer {
+/** A record that changes nothing. Like the first record of a branch it names no previous one. */
+export function emptyRecord(): Buffer {
   const record = Buffer.alloc(RECORD_HEADER_BYTES);
   record.writeUInt32LE(RECORD_HEADER_BYTES);
   record[RECORD_INFO_OFFSET] = XLOG_NOOP_INFO;
   record.writeUInt32LE(updateCrc32c(0, record, 0, RECORD_CHECKSUM_OFFSET), RECORD_CHECKSUM_OFFSET);
+  return record;
+}
+
+/** The WAL from `at` to the end of an empty record, with the header of a page that begins in it. */
+export function encodeEmptyRecord(at: Lsn, magic: number, segmentBytes: number): Buffer {
+  const record = emptyRecord();
   const bytesOnPage = (WAL_PAGE_BYTES - Number(at % BigInt(WAL_PAGE_BYTES))) % WAL_PAGE_BYTES;
   if (bytesOnPage >= record.length) return record;
   const restBytes = bytesOnPage === 0 ? 0 : record.length - bytesOnPage;

@@ -1,4 +1,5 @@
 import { type Lsn, lsn } from '../../domain/lsn.ts';
+import { emptyRecord } from './empty-record.ts';
 import { LONG_PAGE_HEADER_BYTES, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
 import {
   RECORD_HEADER_BYTES,
@@ -62,6 +63,25 @@ export async function findLastCommit(
     return undefined;
   } catch (error) {
     if (error instanceof Unreadable) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Whether this WAL was written by replicas that began at `position`. Such replicas have zeros in place of all earlier WAL, so their first
+ * record points to a record that is not there, or is the empty record that a rescue writes. False if that cannot be read.
+ */
+export async function hasNothingBefore(wal: SparseWal, position: Lsn): Promise<boolean> {
+  const stream = new RecordStream(wal);
+  try {
+    const start = align(stream.offsetOf(position));
+    if ((await stream.read(start - 8n, 8)) !== 0n) return false;
+    const previous = await stream.previousOf(start);
+    // A record begins with its length, which is never 0.
+    if (previous !== undefined) return (await stream.read(previous, 8)) === 0n;
+    return (await stream.read(start, RECORD_HEADER_BYTES)) === BigInt(`0x${emptyRecord().reverse().toString('hex')}`);
+  } catch (error) {
+    if (error instanceof Unreadable) return false;
     throw error;
   }
 }

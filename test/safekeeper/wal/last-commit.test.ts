@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Lsn, lsn, parseLsn } from '../../../src/domain/lsn.ts';
-import { findLastCommit } from '../../../src/safekeeper/wal/last-commit.ts';
+import { encodeEmptyRecord } from '../../../src/safekeeper/wal/empty-record.ts';
+import { findLastCommit, hasNothingBefore } from '../../../src/safekeeper/wal/last-commit.ts';
 import { segmentFileName, segmentNumber } from '../../../src/safekeeper/wal/wal-segment.ts';
 import { readGzipFixture } from '../../support/fixtures.ts';
 import { readTarFixture } from '../../support/transfer/tar-fixtures.ts';
@@ -53,6 +54,27 @@ test('a commit is found from its end, with its time, whether the WAL goes on or 
     expect(new Date(Number(found!.timeUs / 1_000n)).getUTCFullYear()).toSatisfy((year) => year > 2023 && year < 2030);
     expect(await findLastCommit(cut, end)).toEqual(found);
     expect(Math.max(whole.readCount, cut.readCount)).toBeLessThan(50);
+  }
+});
+
+test('WAL has nothing before a position only if zeros stand in place of the record that ends there', async () => {
+  const sample = records.slice(1, -1).filter((_, at) => at % 7 === 0);
+  const whole = walUpTo(END);
+  for (const { start, end } of sample) {
+    const zeroed = (until: Lsn) => ({ ...whole, readByte: async (at: Lsn) => (at < until ? 0 : byteAt(at)) });
+    const results = [whole, zeroed(start), zeroed(end)].map((wal) => hasNothingBefore(wal, end));
+    expect(await Promise.all(results)).toEqual([false, false, true]);
+  }
+});
+
+test("a rescue's empty record after zeros has nothing before it, also across a page's header", async () => {
+  for (const start of [0x20_0100n, 0x20_1ff8n, 0x20_2000n].map(lsn)) {
+    const record = encodeEmptyRecord(start, 0xd116, SEGMENT);
+    const wal = { startLsn: lsn(1n), endLsn: lsn(0x30_0000n), segmentBytes: SEGMENT };
+    const readByte = async (at: Lsn) => record[Number(at - start)] ?? 0;
+    expect(await hasNothingBefore({ ...wal, readByte }, start)).toBe(true);
+    expect(await hasNothingBefore({ ...wal, readByte }, lsn(start - 64n))).toBe(false);
+    expect(await hasNothingBefore({ ...wal, readByte: async () => undefined }, start)).toBe(false);
   }
 });
 

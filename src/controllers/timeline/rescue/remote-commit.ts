@@ -8,7 +8,7 @@ import { type Lsn, lsn } from '../../../domain/lsn.ts';
 import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
 import { readRecordLength } from '../../../safekeeper/wal/cut-record.ts';
-import type { SparseWal } from '../../../safekeeper/wal/last-commit.ts';
+import { hasNothingBefore, type SparseWal } from '../../../safekeeper/wal/last-commit.ts';
 import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
 import { compareLastCommit } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
@@ -73,10 +73,13 @@ export async function compareRemoteWal(
   const commit = await findPageserverCommit(asking, position, signal);
   if (commit === 'Unknown') return 'Unknown';
   if (commit !== 'None') {
-    const last = await compareLastCommit(asking, { ...range, readByte }, position, commit, signal);
+    const wal = { ...range, readByte };
+    const last = await compareLastCommit(asking, wal, position, commit, signal);
     // If a rescue or a compute has created the timeline again at this position, the WAL in remote storage has no earlier commit to compare.
     // In that case only check, below, that the position does not lie in the middle of a WAL record.
-    const beginsHere = last.lsn === position && isAtStart(position, asking.record.positions.baseline?.startLsn);
+    const beginsHere =
+      last.lsn === position &&
+      (isAtStart(position, asking.record.positions.baseline?.startLsn) || (await hasNothingBefore(wal, position)));
     if (!beginsHere) return last.continuity;
   }
   // Replicas that were created again at a later LSN have uploaded a segment with zeros at this position. No pageserver can read past them.
