@@ -1,3 +1,4 @@
+import { parseLsn } from '../../src/domain/lsn.ts';
 import { Branch } from './branch.ts';
 import type { History } from './histories.ts';
 import { ask, say, sleep, until } from './machine.ts';
@@ -34,6 +35,74 @@ async function loseAllBesideUnequalShards(site: Site): Promise<number[]> {
   return rows;
 }
 
+async function statusOf({ kubernetes, main }: Site) {
+  return (await kubernetes!.timelineObject(main.timeline))?.status;
+}
+
+/**
+ * All volumes go back to a snapshot, and a new compute writes there. The first shard reads its WAL, while the second has uploaded later WAL
+ * of the old history. Returns the rows from before the snapshot that both shards had uploaded, and a time just after those rows.
+ */
+async function divideShards(site: Site, operator: 'Remembers' | 'Forgets') {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  const all = IDS.map((id) => site.safekeeper(id));
+  main.isWriting = false;
+  await sleep(1);
+  const [rows, time] = [[...main.rows], new Date().toISOString()];
+  await main.untilIngested();
+  const endLsn = parseLsn((await neon.positions())[0].last_record_lsn)!;
+  await neon.upload();
+  await until(
+    'the stored LSN',
+    async () => parseLsn((await statusOf(site))?.baseline?.shardsAgreeLsn ?? '0/0')! >= endLsn,
+  );
+  main.isWriting = true;
+  await main.commits(20);
+  const snapshots = all.map((each) => each.snapshot());
+  await main.commits(300);
+  await neon.uploadSecondShard();
+  await Promise.all([main.kill(), neon.killPageserver()]);
+  for (const [at, each] of all.entries()) await each.replaceDisk(snapshots[at]);
+  await Promise.all([neon.startPageserver(), ...all.map((each) => each.start())]);
+  await until('the sign of outdated replicas', async () => (await statusOf(site)).hadOutdatedVoters);
+  await kubernetes.killOperator();
+  main.isWriting = false;
+  await main.start();
+  await main.sql('select txid_current()');
+  await sleep(2);
+  await main.kill();
+  if (operator === 'Forgets') await kubernetes.installAnew();
+  else {
+    await Promise.all(all.map((each) => each.replaceDisk()));
+    await Promise.all([kubernetes.restartOperator(), ...all.map((each) => each.start())]);
+  }
+  await untilPlanned(site, main);
+  await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
+  return { rows, time };
+}
+
+async function advisedRequest(site: Site) {
+  return await until('the advice', async () => {
+    const { message, rescue } = await statusOf(site);
+    const [, body] = /-d '(.*?)'/.exec(`${rescue?.command} ${message}`) ?? [];
+    return body !== undefined && JSON.parse(body);
+  });
+}
+
+/** Creates the branch, and lets the judge expect `rows` in it. */
+async function goOnInBranch(site: Site, request: { new_timeline_id: string }, rows: number[]): Promise<void> {
+  const { main, neon } = site;
+  say(JSON.stringify(request));
+  await until('the branch', () => ask(`${CONTROLLER_URL}/v1/tenant/${neon.tenant}/timeline`, 'POST', request));
+  await until('the retirement', async () => (await statusOf(site)).rescue.phase === 'Retired');
+  const ids = ['--tenant-id', neon.tenant, '--timeline-id', request.new_timeline_id];
+  await neon.local('mappings', 'map', '--branch-name', 'advised', ...ids);
+  const advised = new Branch(neon, 'advised', request.new_timeline_id, main.rows);
+  advised.keepOnly(rows);
+  site.branches.splice(0, 1, advised);
+}
+
 const SHARDED = { isRescue: true, needsOperator: true, isHosted: true };
 
 export const SHARD_HISTORIES: Readonly<Record<string, History>> = {
@@ -49,28 +118,40 @@ export const SHARD_HISTORIES: Readonly<Record<string, History>> = {
   'rescue: the shards differ, and a new compute waits for a majority': {
     ...SHARDED,
     async play(site) {
-      const { main, neon } = site;
+      const { main } = site;
       const kubernetes = site.kubernetes!;
       const rows = await loseAllBesideUnequalShards(site);
       await main.kill();
       const starting = main.start().catch(() => undefined);
       await sleep(5);
       await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
-      const statusOf = async () => (await kubernetes.timelineObject(main.timeline)).status;
-      await until('the refusal', async () => (await statusOf()).rescue.refusal === 'ShardsDiffer');
+      await until('the refusal', async () => (await statusOf(site)).rescue.refusal === 'ShardsDiffer');
       const seeds = (await Promise.all(IDS.map((id) => main.replica(id)))).filter(Boolean);
       site.check(seeds.length === 1, `${seeds.length} seeds could elect the new compute`);
       await main.kill();
       await starting;
+      await goOnInBranch(site, await advisedRequest(site), rows);
+    },
+  },
 
-      const request = JSON.parse(/-d '(.*?)'/.exec((await statusOf()).message)![1]!);
-      await until('the branch', () => ask(`${CONTROLLER_URL}/v1/tenant/${neon.tenant}/timeline`, 'POST', request));
-      await until('the retirement', async () => (await statusOf()).rescue.phase === 'Retired');
-      const ids = ['--tenant-id', neon.tenant, '--timeline-id', request.new_timeline_id];
-      await neon.local('mappings', 'map', '--branch-name', 'advised', ...ids);
-      const advised = new Branch(neon, 'advised', request.new_timeline_id, main.rows);
-      advised.keepOnly(rows);
-      site.branches.splice(0, 1, advised);
+  'rescue: only one shard follows a compute on outdated replicas, and those are lost too': {
+    ...SHARDED,
+    mode: 'Operator',
+    async play(site) {
+      const { rows } = await divideShards(site, 'Remembers');
+      await goOnInBranch(site, await advisedRequest(site), rows);
+    },
+  },
+
+  'rescue: only one shard follows a compute on outdated replicas, and the operator is installed afterwards': {
+    ...SHARDED,
+    mode: 'Operator',
+    async play(site) {
+      const { rows, time } = await divideShards(site, 'Forgets');
+      const request = await advisedRequest(site);
+      site.check(request.ancestor_start_lsn === 'LSN', `the advised LSN is ${request.ancestor_start_lsn}`);
+      const { lsn } = await ask(`${CONTROLLER_URL}${site.main.path}/get_lsn_by_timestamp?timestamp=${time}`);
+      await goOnInBranch(site, { ...request, ancestor_start_lsn: lsn }, rows);
     },
   },
 };

@@ -1,6 +1,7 @@
 import { sentence } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
+import { adviseNewBranch, type NewBranch } from './new-branch.ts';
 import { type Deadlock, type Refusal, restartAll } from './restart.ts';
 import type { Alternative } from './way.ts';
 
@@ -25,7 +26,7 @@ export interface LateRescue {
  * pageserver, that field has to be set first.
  */
 export type LastResort =
-  | { readonly kind: 'Branch'; readonly lsn: Lsn; readonly request: Action }
+  | (NewBranch & { readonly kind: 'Branch'; readonly lsn: Lsn })
   | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean };
 
 export const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
@@ -56,12 +57,7 @@ export function giveUpRescue(resort: LastResort): Alternative {
     onlyIf: 'the recommended step has not helped, and the rescue makes no progress',
     price: `commits ${lost} are left out, and computes need another timeline id`,
   };
-  if (resort.kind === 'Branch')
-    return {
-      ...terms,
-      text: 'If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline',
-      action: resort.request,
-    };
+  if (resort.kind === 'Branch') return { ...terms, text: adviseNewBranch(resort), action: resort.branch };
   const { hasController } = resort;
   return {
     ...terms,

@@ -1,9 +1,8 @@
 import { nameAll } from '../../base/text.ts';
 import type { Action, Advice } from '../advice.ts';
 import type { SafekeeperId, TimelineId } from '../ids.ts';
-import { formatLsn } from '../lsn.ts';
-import type { ShardDoubt } from '../rescue/branch-point.ts';
 import { namePageserver } from './late-rescue.ts';
+import { adviseNewBranch, type NewBranch } from './new-branch.ts';
 import { beforeStop, type PodRestart, type PodStop, type Refusal, restartPod, warnOfNoVolume } from './restart.ts';
 import { setRecovery, undoReplacements } from './timeline-steps.ts';
 
@@ -19,12 +18,6 @@ export interface RescueObstacle {
 interface Order {
   readonly key: string;
   readonly value: string;
-}
-
-/** `branch` is the request that creates a new branch, which computes then use instead of the lost timeline. */
-interface NewBranch {
-  readonly branch: Action;
-  readonly doubt?: ShardDoubt | undefined;
 }
 
 /** The details that the advice needs, for each kind of cause. */
@@ -227,16 +220,8 @@ export function stepOfRescue(cause: RescueCause): RescueObstacle {
   return (STEPS[cause.kind] as (cause: RescueCause) => RescueObstacle)(cause);
 }
 
-function goOnInBranch(why: string, { branch, doubt }: NewBranch): RescueObstacle {
-  const step = `${why} If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline.`;
-  return { problem: doubt === undefined ? step : `${step} ${explainDoubt(doubt)}`, action: branch };
-}
-
-function explainDoubt(doubt: ShardDoubt): string {
-  if (doubt.kind === 'Unproven')
-    return 'If a compute has started since the loss, the branch may mix old and new data: check it with pg_amcheck.';
-  const [lsn, laterLsn] = [doubt.lsn, doubt.laterLsn].map(formatLsn);
-  return `The branch leaves out the commits after ${lsn}, because a compute may have given some shards other WAL there. Only if no compute has started since the loss, change ancestor_start_lsn to ${laterLsn} to keep more commits.`;
+function goOnInBranch(why: string, cause: NewBranch): RescueObstacle {
+  return { problem: `${why} ${adviseNewBranch(cause)}.`, action: cause.branch };
 }
 
 function readStorage({ id, failure, skip }: Causes['StorageUnread']): RescueObstacle {

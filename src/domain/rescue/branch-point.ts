@@ -37,17 +37,18 @@ export function branchPointOf(
 /**
  * What a compute that the operator has not seen means for the advised branch.
  * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
- * - `Unproven`: the operator does not know up to where the shards agree, so the branch may mix two histories.
+ * - `Unproven`: the operator does not know up to where the shards agree, so a person has to choose the LSN. A branch at `laterLsn`
+ *   may mix two histories.
  */
 export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
-  | { readonly kind: 'Unproven' };
+  | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Rescue): ShardDoubt | undefined {
   const { baseline, hadOutdatedVoters = false } = known;
   if (!hadOutdatedVoters || ingested.lowestLsn === ingested.highestLsn) return undefined;
-  if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven' };
   const [lsn, laterLsn] = [branchPointOf(ingested, known, rescue), branchPointOf(ingested, { baseline }, rescue)];
+  if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven', laterLsn };
   return lsn < laterLsn ? { kind: 'Earlier', lsn, laterLsn } : undefined;
 }
 

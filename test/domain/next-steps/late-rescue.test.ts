@@ -16,7 +16,7 @@ test('a restart that waits for another one turns into the restart of all pods, i
 
 test('the last resort is a branch, for which the pageserver has to be named', () => {
   const request = { kind: 'Status' } as const;
-  expect(giveUpRescue({ kind: 'Branch', lsn: 0x1500n as Lsn, request })).toMatchObject({
+  expect(giveUpRescue({ kind: 'Branch', lsn: 0x1500n as Lsn, branch: request })).toMatchObject({
     action: request,
     price: expect.stringContaining('commits after 0/1500 are left out'),
   });

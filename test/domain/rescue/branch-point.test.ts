@@ -39,5 +39,5 @@ test('if a compute could have started on outdated replicas, a branch begins wher
 test('a branch is unproven if the shards were never seen to agree', () => {
   const doubted = { baseline: BASELINE, hadOutdatedVoters: true };
   expect(branchPointOf(APART, doubted)).toBe(2_000n);
-  expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Unproven' });
+  expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Unproven', laterLsn: 2_000n });
 });

@@ -42,7 +42,7 @@ export class ShardChecks {
         assuming: { 'No vote without history': !hasEverForked && !mayCreateVoters },
       };
 
-    const [, advised] = /ancestor_start_lsn":"(.*?)"/.exec(command + detail) ?? [];
+    const [, advised] = /ancestor_start_lsn":"(\w+\/\w+)"/.exec(command + detail) ?? [];
     const isMixed = advised !== undefined && !pageserver.doShardsAgree(timeline, parsePosition(advised));
     const assuming = { 'A rollback shows': !hasEverForked || this.shownForks.has(timeline) };
     if (knowledge.watched(`${name} would get a mixed branch`, isMixed) > SCAN_S)

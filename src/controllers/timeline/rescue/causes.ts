@@ -10,7 +10,6 @@ import { answersOf, hasAnswered } from '../../../domain/observation.ts';
 import { isConnected } from '../../../domain/recovery/fence.ts';
 import { isUnheard, statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { RescueInput, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import { branchPointOf, doubtAboutShards } from '../../../domain/rescue/branch-point.ts';
 import type { Rescue } from '../../../domain/rescue/rescue.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
@@ -18,7 +17,7 @@ import { INITIAL_TERM } from '../../../domain/term.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { podRestartOf, replacedMajority, setRecovery } from '../advise.ts';
 import type { Observed } from '../steps.ts';
-import { createBranch, toPageserver } from './last-resort.ts';
+import { createBranch, newBranchAt, toPageserver } from './last-resort.ts';
 
 // Collects the facts about a rescue that cannot go on. The table in domain/next-steps/rescue-steps.ts turns them into advice.
 
@@ -80,11 +79,8 @@ function causeOfRefusal(
 
 function newBranch(observed: Observed, input: RescueInput) {
   const { pageserver } = input;
-  if (pageserver.kind !== 'Position') return { branch: createBranch(observed, undefined) };
-  return {
-    branch: createBranch(observed, branchPointOf(pageserver, input, observed.rescue)),
-    doubt: doubtAboutShards(pageserver, input, observed.rescue),
-  };
+  if (pageserver.kind !== 'Position') return { branch: createBranch(observed) };
+  return newBranchAt(observed, pageserver, input, observed.rescue);
 }
 
 /** Why fewer than a majority of the members can take part. A member may be running, and yet have a replica that it cannot load. */

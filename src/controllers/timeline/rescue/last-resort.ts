@@ -2,9 +2,10 @@ import type { Action } from '../../../domain/advice.ts';
 import { formatLsn, type Lsn } from '../../../domain/lsn.ts';
 import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
 import { type LastResort, UNKNOWN_PAGESERVER } from '../../../domain/next-steps/late-rescue.ts';
+import type { NewBranch } from '../../../domain/next-steps/new-branch.ts';
 import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
 import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
-import { branchPointOf } from '../../../domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutShards } from '../../../domain/rescue/branch-point.ts';
 import { isOverlong } from '../../../domain/rescue/rescue.ts';
 import type { Judged, ReconcileContext } from '../steps.ts';
 
@@ -30,18 +31,24 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   if (answer?.kind !== 'Position') return undefined;
   const { positions, memberFacts } = context.record;
   const known = { baseline: positions.baseline, hadOutdatedVoters: memberFacts.hadOutdatedVoters };
-  const lsn = branchPointOf(answer, known, rescue);
-  return { kind: 'Branch', lsn, request: createBranch(context, lsn) };
+  return { kind: 'Branch', lsn: branchPointOf(answer, known, rescue), ...newBranchAt(context, answer, known, rescue) };
 }
 
 function isStalled({ conditions }: TimelineVerdict): boolean {
   return conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
 }
 
-/** The request that creates a branch of the timeline at `lsn`. Without `lsn`, the request has placeholders for a person to fill in. */
-export function createBranch(context: ReconcileContext, lsn: Lsn | undefined): Action {
+/** The branch to advise. If no LSN is proven to have one history on all shards, the request has a placeholder that a person must replace. */
+export function newBranchAt(context: ReconcileContext, ...facts: Parameters<typeof branchPointOf>): NewBranch {
+  const [lsn, doubt] = [branchPointOf(...facts), doubtAboutShards(...facts)];
+  const id = advisedBranchOf(context.timeline, lsn);
+  return { doubt, branch: createBranch(context, id, doubt?.kind === 'Unproven' ? undefined : lsn) };
+}
+
+/** The request that creates a branch of the timeline. It has a placeholder for each value that is missing. */
+export function createBranch(context: ReconcileContext, id?: string, lsn?: Lsn): Action {
   return toPageserver(context, 'POST', 'timeline', {
-    new_timeline_id: lsn === undefined ? 'NEW' : advisedBranchOf(context.timeline, lsn),
+    new_timeline_id: id ?? 'NEW',
     ancestor_timeline_id: context.timeline.timelineId,
     ancestor_start_lsn: lsn === undefined ? 'LSN' : formatLsn(lsn),
   });
