@@ -68,15 +68,18 @@ const FINISH = 'Finish or repeat the membership change';
  * Why it is unclear whether a branch begins in WAL that its ancestor has lost.
  * - `UnseenAncestor`: no safekeeper has the ancestor.
  * - `Compute`: nothing proves that the ancestor's compute has sent the lost WAL again.
+ * - `Shards`: the ancestor is retired, and its shards may have different histories.
  * - `Fork`: the ancestor has had two histories.
  */
-export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Fork';
+export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Shards' | 'Fork';
 
 const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   UnseenAncestor:
     'The branch needs the WAL of its parent up to the branch point. If no disk or remote storage has that WAL, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has that WAL again, keep the branch',
   Compute:
     'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
+  Shards:
+    'Find out whether a compute has started on the parent since its first loss. If one has, and this branch begins after the LSN at which you went on in a new branch, give this branch up: run this command with "retire" in place of "keep-branch". Otherwise keep the branch',
   Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If it was created later, or the pageserver did not restart, keep the branch',
 };
 

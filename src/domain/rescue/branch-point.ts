@@ -1,4 +1,5 @@
 import type { Ingested } from '../history/ingested.ts';
+import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { unprovenForkOf } from '../replicas/conflict.ts';
 import { advisedBranchOf } from './branches.ts';
@@ -37,19 +38,38 @@ export function branchPointOf(
 /**
  * What a compute that the operator has not seen means for the advised branch.
  * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
- * - `Unproven`: the operator does not know up to where the shards agree, so a person has to choose the LSN. A branch at `laterLsn`
- *   may mix two histories.
+ * - `Unproven`: the operator has never seen the shards agree, so it cannot know which computes have started either. A person has to choose
+ *   the LSN, because a branch at `laterLsn` may mix two histories.
  */
 export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
   | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Rescue): ShardDoubt | undefined {
-  const { baseline, hadOutdatedVoters = false } = known;
-  if (!hadOutdatedVoters || ingested.lowestLsn === ingested.highestLsn) return undefined;
+  const { baseline } = known;
+  if (ingested.lowestLsn === ingested.highestLsn) return undefined;
   const [lsn, laterLsn] = [branchPointOf(ingested, known, rescue), branchPointOf(ingested, { baseline }, rescue)];
   if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven', laterLsn };
   return lsn < laterLsn ? { kind: 'Earlier', lsn, laterLsn } : undefined;
+}
+
+/**
+ * The existing branches of a retired timeline that begin after the last LSN at which its shards are known to agree. Such a branch may mix
+ * two histories. The advised branch is left out, because a person has just chosen its LSN.
+ */
+export function branchesBetweenShards(
+  timeline: TenantTimelineId,
+  ingested: Ingested,
+  known: Known,
+  rescue?: Rescue,
+): TimelineId[] {
+  const doubt = doubtAboutShards(ingested, known, rescue);
+  if (doubt === undefined) return [];
+  const agreedLsn = doubt.kind === 'Earlier' ? doubt.lsn : INVALID_LSN;
+  const advised = advisedBranchOf(timeline, branchPointOf(ingested, known, rescue));
+  return (ingested.branches ?? []).flatMap(({ timelineId, lsn }) =>
+    lsn > agreedLsn && timelineId !== advised ? timelineId : [],
+  );
 }
 
 /** Whether a person has created the branch that the status advises. */

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
-import { branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
-import { position } from '../../support/domain/rescues.ts';
+import { branchesBetweenShards, branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
+import { advisedBranchOf } from '../../../src/domain/rescue/branches.ts';
+import { position, TIMELINE } from '../../support/domain/rescues.ts';
 
 const APART = position(2_000n, { highestLsn: 3_000n });
 const BASELINE = { startLsn: 100n, endLsn: 500n, term: 2n, terms: [{ term: 1n, lsn: 100n }] };
@@ -37,7 +38,22 @@ test('if a compute could have started on outdated replicas, a branch begins wher
 });
 
 test('a branch is unproven if the shards were never seen to agree', () => {
-  const doubted = { baseline: BASELINE, hadOutdatedVoters: true };
-  expect(branchPointOf(APART, doubted)).toBe(2_000n);
-  expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Unproven', laterLsn: 2_000n });
+  for (const hadOutdatedVoters of [true, false]) {
+    const doubted = { baseline: BASELINE, hadOutdatedVoters };
+    expect(branchPointOf(APART, doubted)).toBe(2_000n);
+    expect(doubtAboutShards(APART, doubted)).toEqual({ kind: 'Unproven', laterLsn: 2_000n });
+    expect(doubtAboutShards(position(2_000n), doubted)).toBeUndefined();
+  }
+});
+
+test('existing branches are in doubt if they begin after the shards last agreed, except for the advised one', () => {
+  const agreed = { ...BASELINE, shardsAgreeLsn: 300n };
+  const doubtedOf = (known: object) => {
+    const advised = { timelineId: advisedBranchOf(TIMELINE, branchPointOf(APART, known)), lsn: 2_000n };
+    const branches = [{ timelineId: 'early', lsn: 300n }, { timelineId: 'late', lsn: 301n }, advised];
+    return branchesBetweenShards(TIMELINE, { ...APART, branches }, known);
+  };
+  expect(doubtedOf({ baseline: agreed })).toEqual([]);
+  expect(doubtedOf({ baseline: agreed, hadOutdatedVoters: true })).toEqual(['late']);
+  expect(doubtedOf({ baseline: BASELINE })).toEqual(['early', 'late']);
 });

@@ -5,6 +5,7 @@ import type { BranchDoubt } from '../../../domain/next-steps/by-hand.ts';
 import { blocked } from '../../../domain/recovery/plan.ts';
 import { doubtAt, NO_RESCUE, withDoubts, withLost, withoutDoubts } from '../../../domain/rescue/branch-facts.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
+import type { TimelineRecord } from '../../state/record.ts';
 import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
@@ -32,11 +33,7 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
     return askAbout(
       branch === timeline.timelineId ? 'It' : `Its ancestor ${branch}`,
       id,
-      owner.name.timelineId === branch
-        ? 'UnseenAncestor'
-        : owner.positions.baseline?.rescue === id
-          ? 'Compute'
-          : 'Fork',
+      kindOfDoubt(owner, branch, id),
     );
   const facts =
     decision.order === 'Retire'
@@ -89,6 +86,13 @@ function findDoubt(context: ReconcileContext) {
   return undefined;
 }
 
+/** A doubt that a rescue has raised has that rescue's id. The baseline has the id only if the rescue has brought the timeline back. */
+function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {
+  if (owner.name.timelineId === branch) return 'UnseenAncestor';
+  if (owner.positions.baseline?.rescue === id) return 'Compute';
+  return owner.verdict?.lostBranches?.rescue === id ? 'Shards' : 'Fork';
+}
+
 /** The timeline and its ancestors, the oldest first. */
 function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContext): TimelineId[] {
   const line: TimelineId[] = [];
@@ -104,6 +108,8 @@ const DOUBTS: Record<BranchDoubt, string> = {
     'branches off WAL that the pageserver has lost. No safekeeper of this cluster has listed the parent timeline.',
   Compute:
     "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but the operator could not verify that this is the same WAL that was lost.",
+  Shards:
+    "branches off a retired timeline, at an LSN where the tenant's shards may have read different WAL. If they have, a compute on the branch reads a mix of rows from two histories.",
   Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has changed from one to the other since that branch was created, a compute on the branch reads a mix of rows from both.',
 };
 

@@ -21,6 +21,7 @@ import {
   withoutDeleted,
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
+import { branchesBetweenShards } from '../../../domain/rescue/branch-point.ts';
 import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
 import type { BranchPoint } from '../../../domain/history/ingested.ts';
 import type { Acted, Observed } from '../steps.ts';
@@ -255,7 +256,8 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
   const facts = wasLostWith === undefined ? known : withoutLossesOf(known, wasLostWith);
   if (entry?.phase !== 'Done' && entry?.phase !== 'Retired') return facts;
   const ids = withDescendants(observed, (entry.lostBranches ?? []) as TimelineId[]);
-  const doubted = withDescendants(observed, unprovenBranches(observed, entry));
+  const unproven = entry.phase === 'Done' ? unprovenBranches(observed, entry) : mixedBranches(observed, entry);
+  const doubted = withDescendants(observed, unproven);
   const kept = entry.compute === 'Resumed' || doubted.length > 0 ? withoutLossesOf(facts, entry.id) : facts;
   return withLost(doubted.length > 0 ? withDoubts(kept, doubted, entry.id) : kept, ids, entry.id);
 }
@@ -271,6 +273,16 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
   return beyond
     .map(({ timelineId }) => timelineId)
     .filter((id) => rescue.lostBranches.includes(id) && entry.lostBranches?.includes(id) !== true);
+}
+
+/** The branches that may mix the histories of two shards. They are listed only once, in the reconcile that retires the timeline. */
+function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, entry: RescueEntry): TimelineId[] {
+  const ingested = cluster.pageservers?.positions.ingested(timeline);
+  if (status.rescue?.phase === 'Retired' || ingested === undefined) return [];
+  const known = { baseline: record.positions.baseline, hadOutdatedVoters: record.memberFacts.hadOutdatedVoters };
+  return branchesBetweenShards(timeline, ingested, known, rescue).filter(
+    (id) => entry.lostBranches?.includes(id) !== true,
+  );
 }
 
 /**
