@@ -9,7 +9,7 @@ import type { Site } from './site.ts';
 
 // Everything shares one node, so the pageserver dies with the safekeepers' disks, before it has uploaded.
 
-const A_MIB_OF_WAL =
+export const A_MIB_OF_WAL =
   "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 16)";
 
 /** What the pageserver would know of the timeline after a crash. */

@@ -193,7 +193,10 @@ async function forgetFirstRescue(site: Site): Promise<void> {
   await commitAndUpload(site, main);
   await reboot(site);
   await untilPlanned(site, main);
+  const { apiVersion, kind, spec } = await kubernetes.timelineObject(main.timeline);
   await kubernetes.installAnew();
+  const object = { apiVersion, kind, metadata: { name: 'from-git' }, spec };
+  await kubernetes.call(`/apis/${apiVersion}/namespaces/default/safekeepertimelines`, 'POST', object);
   const plan = await untilPlanned(site, main);
   site.check(plan.committedLsn === '0/0', `the operator still knows the timeline: ${JSON.stringify(plan)}`);
   await kubernetes.command('rescue', '--yes');

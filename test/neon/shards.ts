@@ -1,9 +1,8 @@
-import { parseLsn } from '../../src/domain/lsn.ts';
 import { Branch } from './branch.ts';
 import type { History } from './histories.ts';
-import { ask, say, sleep, until } from './machine.ts';
+import { ask, say, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS } from './neon.ts';
-import { untilPlanned } from './one-node.ts';
+import { A_MIB_OF_WAL, untilPlanned } from './one-node.ts';
 import type { Site } from './site.ts';
 
 // Shards upload at different times, so a crash of the pageserver leaves them at different positions.
@@ -51,12 +50,10 @@ async function divideShards(site: Site, operator: 'Remembers' | 'Forgets') {
   await sleep(1);
   const [rows, time] = [[...main.rows], new Date().toISOString()];
   await main.untilIngested();
-  const endLsn = parseLsn((await neon.positions())[0].last_record_lsn)!;
   await neon.upload();
-  await until(
-    'the stored LSN',
-    async () => parseLsn((await statusOf(site))?.baseline?.shardsAgreeLsn ?? '0/0')! >= endLsn,
-  );
+  // A new operator reads the uploads at once, and a running one only every five minutes.
+  await kubernetes.restartOperator();
+  await sleep(15);
   main.isWriting = true;
   await main.commits(20);
   const snapshots = all.map((each) => each.snapshot());
@@ -76,13 +73,15 @@ async function divideShards(site: Site, operator: 'Remembers' | 'Forgets') {
   else {
     await Promise.all(all.map((each) => each.replaceDisk()));
     await Promise.all([kubernetes.restartOperator(), ...all.map((each) => each.start())]);
+    await until('the second loss', async () => (await statusOf(site)).state === 'AllReplicasLost');
   }
   await untilPlanned(site, main);
-  await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
   return { rows, time };
 }
 
+/** Asks for a rescue, which has to refuse, and returns the request that the status then advises. */
 async function advisedRequest(site: Site) {
+  await site.kubernetes!.command('rescue', '--yes', '--delete-outdated').catch((error: Error) => say(error.message));
   return await until('the advice', async () => {
     const { message, rescue } = await statusOf(site);
     const [, body] = /-d '(.*?)'/.exec(`${rescue?.command} ${message}`) ?? [];
@@ -148,6 +147,11 @@ export const SHARD_HISTORIES: Readonly<Record<string, History>> = {
     mode: 'Operator',
     async play(site) {
       const { rows, time } = await divideShards(site, 'Forgets');
+      // The replicas now reach past the second shard, which is stuck within one of their records.
+      await site.main.start();
+      await site.main.sql(A_MIB_OF_WAL);
+      site.check(!(await within(30, () => site.isSaidToBeWhole())), 'the status says Safe beside a stuck shard');
+      await site.main.kill();
       const request = await advisedRequest(site);
       site.check(request.ancestor_start_lsn === 'LSN', `the advised LSN is ${request.ancestor_start_lsn}`);
       const { lsn } = await ask(`${CONTROLLER_URL}${site.main.path}/get_lsn_by_timestamp?timestamp=${time}`);
