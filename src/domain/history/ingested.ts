@@ -39,8 +39,9 @@ export interface BranchPoint {
 }
 
 /**
- * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the log
- * has the pageserver's history, because a pageserver accepts only WAL that continues its own.
+ * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
+ * pageserver now follows the log's history. It nearly always had that history before too, because it can read on only where a record begins
+ * exactly at its position (docs/internals/safety.md lists the exception among the known faults).
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

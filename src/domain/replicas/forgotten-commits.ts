@@ -100,8 +100,8 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver accepts only WAL that
- * continues these commits, and cannot follow another history.
+ * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver cannot follow another
+ * history, unless a record of that history happens to begin exactly at the pageserver's position.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

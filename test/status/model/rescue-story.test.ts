@@ -33,6 +33,16 @@ test('a plan says when its replica could not be compared with the pageserver', (
   expect(told({ survivor: 1 })['Unknown']).not.toContain('compared');
 });
 
+test('a plan that keeps a replacing history warns that the pageserver may have joined both', () => {
+  const replaced = { survivor: 1, walLostBytes: 9, walReplacedBytes: 9 };
+  expect(told(replaced)['Unknown']).toContain('#two-histories-in-one-pageserver');
+  for (const other of [
+    { ...replaced, foreignTerm: '4' },
+    { survivor: 1, walLostBytes: 9 },
+  ])
+    expect(told(other)['Unknown']).not.toContain('joined');
+});
+
 test('a plan that skips remote storage says so, and promises nothing from there', () => {
   const { Unknown, ...promises } = told({ skipsRemoteWal: true, walLostBytes: 1 });
   expect(Unknown).toMatch(/remote storage .* does not read it/);

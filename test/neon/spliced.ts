@@ -1,0 +1,95 @@
+import { parseLsn } from '../../src/domain/lsn.ts';
+import { Branch } from './branch.ts';
+import type { History } from './histories.ts';
+import { ask, say, sleep, until } from './machine.ts';
+import { CONTROLLER_URL, IDS } from './neon.ts';
+import { untilPlanned } from './one-node.ts';
+import type { Site } from './site.ts';
+
+// A pageserver reads on in any WAL in which a record begins at its position, even if that WAL has another history.
+
+/** Of a logical message with a prefix of one letter, and at most 229 bytes of content. */
+const MESSAGE_OVERHEAD_BYTES = 52;
+const PAGE_BYTES = 8_192n;
+
+/** Writes WAL that ends exactly at `goal`. */
+async function padTo(branch: Branch, goal: bigint): Promise<void> {
+  const left = async () => Number(goal - parseLsn(await branch.sql('select pg_current_wal_insert_lsn()'))!);
+  for (let bytes = await left(); bytes > 0; bytes = await left()) {
+    const size = bytes > 280 ? Math.min(bytes - 260, 7_000) : bytes - MESSAGE_OVERHEAD_BYTES;
+    await branch.sql(`select pg_logical_emit_message(false, 'a', repeat('x', ${size}))`);
+  }
+}
+
+/** Returns the branch, whose rows are those of the first history, and the time before the second history's compute started. */
+async function spliceHistories(site: Site) {
+  const branch = await site.branch('spliced');
+  const position = async () =>
+    parseLsn((await site.neon.positions()).find((each) => each.timeline_id === branch.timeline).last_record_lsn)!;
+  site.main.isWriting = false;
+  await sleep(1);
+  await site.main.suspend();
+  // A timeline's first compute has all WAL, and would refill empty replicas by itself.
+  for (const rowCount of [10, 150]) {
+    await branch.kill();
+    await branch.start();
+    await branch.commits(rowCount);
+  }
+  branch.isWriting = false;
+  await sleep(1);
+  // The last record of the padding must not contain a page's header.
+  await until('a position within a page', async () => {
+    await branch.sql('select txid_current()');
+    await branch.untilIngested();
+    return (await position()) % PAGE_BYTES > 512n;
+  });
+  await site.untilWhole();
+  await Promise.all(IDS.map((id) => site.safekeeper(id).replaceDisk()));
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  await until('empty replicas', async () => (await Promise.all(IDS.map((id) => branch.replica(id)))).every(Boolean));
+  await untilPlanned(site, branch);
+  await branch.kill();
+
+  const [stoppedLsn, time] = [await position(), new Date().toISOString()];
+  await branch.start();
+  await padTo(branch, stoppedLsn);
+  await branch.sql('select txid_current()');
+  await until('the pageserver to read the second history', async () => (await position()) > stoppedLsn);
+  await branch.kill();
+  return { branch, time };
+}
+
+export const SPLICED_HISTORIES: Readonly<Record<string, History>> = {
+  "rescue: a record of a second history begins at the pageserver's position, and the runbook finds the first": {
+    isRescue: true,
+    needsOperator: true,
+    mode: 'Operator',
+    async play(site) {
+      const { neon } = site;
+      const kubernetes = site.kubernetes!;
+      const { branch, time } = await spliceHistories(site);
+      const { times } = await until('a plan with replaced commits', async () => {
+        const { rescue } = (await kubernetes.timelineObject(branch.timeline)).status;
+        return rescue?.walReplacedBytes > 0 && rescue.survivor !== undefined && rescue;
+      });
+      await kubernetes.command('rescue', '--yes', '--delete-outdated');
+
+      const url = `${CONTROLLER_URL}${branch.path}`;
+      const { lsn } = await ask(`${url}/get_lsn_by_timestamp?timestamp=${time}`);
+      const lastCommit = await ask(`${url}/get_timestamp_of_lsn?lsn=${lsn}`);
+      say(`${JSON.stringify(times)}: the last commit before ${lsn} is of ${lastCommit}`);
+      site.check(Date.parse(lastCommit) > Date.parse(times.lostAfter) + 1_000, 'the check finds no replaced commit');
+      const request = {
+        new_timeline_id: 'ab'.repeat(16),
+        ancestor_timeline_id: branch.timeline,
+        ancestor_start_lsn: lsn,
+      };
+      await until('the branch', () => ask(`${CONTROLLER_URL}/v1/tenant/${neon.tenant}/timeline`, 'POST', request));
+      const ids = ['--tenant-id', neon.tenant, '--timeline-id', request.new_timeline_id];
+      await neon.local('mappings', 'map', '--branch-name', 'first', ...ids);
+      const first = new Branch(neon, 'first', request.new_timeline_id, branch.rows);
+      for (const row of branch.possibleRows) first.possibleRows.add(row);
+      site.branches.splice(1, 1, first);
+    },
+  },
+};
