@@ -79,7 +79,8 @@ export async function hasNothingBefore(wal: SparseWal, position: Lsn): Promise<b
     const previous = await stream.previousOf(start);
     // A record begins with its length, which is never 0.
     if (previous !== undefined) return (await stream.read(previous, 8)) === 0n;
-    return (await stream.read(start, RECORD_HEADER_BYTES)) === BigInt(`0x${emptyRecord().reverse().toString('hex')}`);
+    const empty = emptyRecord().reduceRight((number, byte) => (number << 8n) | BigInt(byte), 0n);
+    return (await stream.read(start, RECORD_HEADER_BYTES)) === empty;
   } catch (error) {
     if (error instanceof Unreadable) return false;
     throw error;
