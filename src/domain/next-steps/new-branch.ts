@@ -1,6 +1,6 @@
 import type { Action } from '../advice.ts';
+import type { ShardDoubt } from '../history/shards.ts';
 import { formatLsn } from '../lsn.ts';
-import type { ShardDoubt } from '../rescue/branch-point.ts';
 
 // The advice to give a timeline up, and to go on in a new branch from the data that the pageserver has.
 

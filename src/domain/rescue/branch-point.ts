@@ -1,4 +1,5 @@
 import type { Ingested } from '../history/ingested.ts';
+import type { ShardDoubt } from '../history/shards.ts';
 import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { unprovenForkOf } from '../replicas/conflict.ts';
@@ -34,16 +35,6 @@ export function branchPointOf(
   ];
   return bounds.filter((each) => each !== undefined).reduce(minLsn, lowestLsn);
 }
-
-/**
- * What a compute that the operator has not seen means for the advised branch.
- * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
- * - `Unproven`: the operator has never seen the shards agree, so it cannot know which computes have started either. A person has to choose
- *   the LSN, because a branch at `laterLsn` may mix two histories.
- */
-export type ShardDoubt =
-  | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
-  | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Rescue): ShardDoubt | undefined {
   const { baseline } = known;
