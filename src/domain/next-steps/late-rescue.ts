@@ -51,11 +51,15 @@ export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, 
   return advice === undefined ? { text: held } : { ...advice, text: `${held}. ${advice.text}` };
 }
 
+function describeLost(resort: LastResort): string {
+  if (resort.kind !== 'Branch') return 'that the pageserver lacks';
+  return resort.doubt?.kind === 'Unproven' ? 'after the LSN that you choose' : `after ${formatLsn(resort.lsn)}`;
+}
+
 export function giveUpRescue(resort: LastResort): Alternative {
-  const lost = resort.kind === 'Branch' ? `after ${formatLsn(resort.lsn)}` : 'that the pageserver lacks';
   const terms = {
     onlyIf: 'the recommended step has not helped, and the rescue makes no progress',
-    price: `commits ${lost} are left out, and computes need another timeline id`,
+    price: `commits ${describeLost(resort)} are left out, and computes need another timeline id`,
   };
   if (resort.kind === 'Branch') return { ...terms, text: adviseNewBranch(resort), action: resort.branch };
   const { hasController } = resort;

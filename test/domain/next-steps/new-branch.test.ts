@@ -13,3 +13,8 @@ test.each([
   expect(textOf({ kind: 'Unproven', laterLsn: 0x1500n })).toMatch(/knows no such LSN.*put 0\/1500 in place of LSN/);
   expect(textOf()).not.toMatch(/leaves out|in place of/);
 });
+
+test('the price of the last resort names no LSN if a person has to choose it', () => {
+  const doubt = { kind: 'Unproven', laterLsn: 0x1500n };
+  expect(giveUpRescue({ kind: 'Branch', lsn: 0x1500n, branch, doubt }).price).toContain('the LSN that you choose');
+});
