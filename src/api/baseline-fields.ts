@@ -54,6 +54,7 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   replacedSpan: { codec: SPAN, entry: 'replacedSpan', packed: 's', write: 'AtOnce' },
   oldHorizonLsn: { codec: LSN, entry: 'oldHorizonLsn', packed: 'h', write: 'AtOnce' },
   shardsAgreeLsn: { codec: LSN, entry: 'shardsAgreeLsn', packed: 'a', write: 'Later' },
+  joinedLsn: { codec: LSN, entry: 'joinedLsn', packed: 'j', write: 'AtOnce' },
 };
 
 /** In the order of a packed line. */

@@ -61,6 +61,7 @@ const REFUSALS = [
   'ConfigurationUnknown',
   'WalBehindGap',
   'ShardsDiffer',
+  'HistoriesJoined',
   'NoPreviousRecord',
   'SafekeeperTooOld',
   'PodNotRestartable',
@@ -139,7 +140,7 @@ export const rescueSchema = z
     isUnproven: flag()
       .describe(
         "True in a plan that keeps the WAL of survivor or source, although the operator could not find the pageserver's " +
-          'last commit in that WAL. Only terms and LSNs then say that the replica and the pageserver have the same history.',
+          'commits in that WAL. Only terms and LSNs then say that the replica and the pageserver have the same history.',
       )
       .optional(),
     refusesUnseenCompute: flag()

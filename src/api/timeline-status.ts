@@ -152,6 +152,12 @@ const baselineSchema = z.object({
   shardsAgreeLsn: lsn()
     .describe('Only in a tenant with several shards: the LSN up to which all shards have uploaded the same WAL.')
     .optional(),
+  joinedLsn: lsn()
+    .describe(
+      'Present if the pageserver has read WAL of one history, and then WAL of another, so that its data is corrupt. ' +
+        'Its data up to this LSN is sound, and a new branch can begin there.',
+    )
+    .optional(),
   resumedTerm: decimal()
     .describe('Term of the compute that kept running through the last rescue, and sent its WAL again.')
     .optional(),

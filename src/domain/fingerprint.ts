@@ -92,4 +92,14 @@ export interface SharedCommit {
   /** The LSN at which the commit's WAL record begins. */
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
+  /** Set only if the replica has the pageserver's last commit, but the pageserver may have had another history before that commit. */
+  readonly join?: Join | undefined;
 }
+
+/**
+ * Whether the pageserver has joined a replica's WAL to WAL of another history. If so, the two diverge at `forkLsn`, and the pageserver has
+ * only the other history up to `lsn`.
+ */
+export type Join =
+  | { readonly kind: 'OneHistory' | 'Unknown' }
+  | { readonly kind: 'Joined'; readonly forkLsn: Lsn; readonly lsn: Lsn };

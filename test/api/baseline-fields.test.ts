@@ -50,6 +50,7 @@ const VALUES = {
   ),
   oldHorizonLsn: maybe(u64),
   shardsAgreeLsn: maybe(u64),
+  joinedLsn: maybe(u64),
 };
 const baselines = fc.record(VALUES, { noNullPrototype: true }) as unknown as fc.Arbitrary<Baseline>;
 /** A baseline, and one that differs from it in a few fields at most. */
@@ -68,7 +69,7 @@ const merge = (one?: Baseline, other?: Baseline) => mergePositions(positionsOf(o
 test('every field has values here, and a place of its own', () => {
   const rows = Object.values(FIELDS);
   expect(Object.keys(VALUES)).toEqual(Object.keys(FIELDS));
-  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtofpsha');
+  expect(rows.map(({ packed }) => packed).join('')).toBe('012345678drtofpshaj');
   expect(new Set(rows.map(({ entry }) => entry)).size).toBe(rows.length);
 });
 

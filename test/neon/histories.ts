@@ -11,7 +11,7 @@ import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
 import { ROLLBACK_HISTORIES } from './rollbacks.ts';
 import { SHARD_HISTORIES } from './shards.ts';
-import { SPLICED_HISTORIES } from './spliced.ts';
+import { JOINED_HISTORIES } from './joined.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 import { STUCK_PAGESERVER_HISTORIES } from './stuck-pageserver.ts';
 
@@ -456,7 +456,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...RESCUE_HISTORIES,
   ...REMOTE_WAL_HISTORIES,
   ...SHARD_HISTORIES,
-  ...SPLICED_HISTORIES,
+  ...JOINED_HISTORIES,
   ...ONE_NODE_HISTORIES,
   ...ROLLBACK_HISTORIES,
   ...LAST_COPY_HISTORIES,

@@ -224,6 +224,11 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     suits: ({ storageController }) => storageController,
     setup: (random) => ({ asksPageserver: random.pick(['Refused', 'Dropped']) }),
   },
+  joinedHistories: {
+    chance: 0.15,
+    suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
+    steps: () => ['joinHistories', 'calm'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -409,6 +409,12 @@ spec:
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
+                    joinedLsn:
+                      description: Present if the pageserver has read WAL of one history, and then WAL of another, so that its data is
+                        corrupt. Its data up to this LSN is sound, and a new branch can begin there.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     oldHorizonLsn:
                       description: After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts
                         it again once new WAL has taken it past this LSN, and then sets this field to 0/0.
@@ -1179,7 +1185,7 @@ spec:
                       type: boolean
                     isUnproven:
                       description: True in a plan that keeps the WAL of survivor or source, although the operator could not find the
-                        pageserver's last commit in that WAL. Only terms and LSNs then say that the replica and the
+                        pageserver's commits in that WAL. Only terms and LSNs then say that the replica and the
                         pageserver have the same history.
                       type: boolean
                     keepLsn:
@@ -1254,6 +1260,7 @@ spec:
                         - ConfigurationUnknown
                         - WalBehindGap
                         - ShardsDiffer
+                        - HistoriesJoined
                         - NoPreviousRecord
                         - SafekeeperTooOld
                         - PodNotRestartable

@@ -1,3 +1,4 @@
+import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
@@ -83,7 +84,7 @@ export function takeCensus(
     if (assessment.ready === 'Retired') retiredCount++;
     if (assessment.state === 'Uncounted') continue;
     if (assessment.reconciling === 'GracePeriod' && backlog?.isDue(record.name.key) === true) backlogCount++;
-    if (isUndecided(assessment) && record.positions.baseline?.conflict !== undefined) conflictCount++;
+    if (isUndecided(assessment) && hasTwoHistories(record.positions.baseline)) conflictCount++;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
     const isMoved = record.memberFacts.replaced.length > 0 && isMigrating(record);

@@ -54,7 +54,7 @@ export async function observe(
   await askWhetherDeleted(context, corrected(), signal);
   const ownership = await askAfterRestart(context, reads, signal);
   const hashed = await withFingerprints(context, corrected(), signal);
-  const compared = await withPageserverCommits(context, hashed, ingested?.lowestLsn, signal);
+  const compared = await withPageserverCommits(context, hashed, ingested, signal);
   const observation = await followLosses(context, compared, signal);
   rememberReads(context, observation);
   // Check no files during a pull, so that the copy has the donor's disk to itself.

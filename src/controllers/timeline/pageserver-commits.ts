@@ -1,7 +1,10 @@
 import { startDeadline } from '../../base/deadline.ts';
 import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { type CommitTime, continuityOf, type SharedCommit } from '../../domain/fingerprint.ts';
+import { type CommitTime, continuityOf, type Join, type SharedCommit } from '../../domain/fingerprint.ts';
+import { type JoinProbe, searchJoin } from '../../domain/history/find-join.ts';
+import type { Ingested } from '../../domain/history/ingested.ts';
+import { possibleJoinsOf } from '../../domain/history/joined.ts';
 import { hasWal, relate } from '../../domain/history/history.ts';
 import type { Holder } from '../../domain/history/windows.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -30,6 +33,9 @@ const RECORD_START_BYTES_MAX = 56n;
  */
 const TIMEOUT_MS = 20_000;
 
+/** The HTTP status with which a pageserver says that it has no commit up to an LSN. */
+const NO_COMMIT_STATUS = 412;
+
 /** Rounds an LSN up to 8 bytes, because a pageserver's position includes the padding after a WAL record. */
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
@@ -40,11 +46,11 @@ const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 export async function withPageserverCommits(
   context: ReconcileContext,
   observation: Observation,
-  ingestedLsn: Lsn | undefined,
+  ingested: Ingested | undefined,
   signal: AbortSignal,
 ): Promise<Observation> {
   const { tracking } = context;
-  if (ingestedLsn === undefined || !isHistoryInDoubt(context, observation)) {
+  if (ingested === undefined || !isHistoryInDoubt(context, observation)) {
     tracking.keepSharedCommits(undefined);
     return observation;
   }
@@ -54,7 +60,7 @@ export async function withPageserverCommits(
   // Compare the replicas with the pageserver one at a time, so that a replica can reuse the result of an earlier replica with the same WAL.
   for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
     const { id, status } = holder;
-    const position = minLsn(ingestedLsn, recordEnd(status.flushLsn));
+    const position = minLsn(ingested.lowestLsn, recordEnd(status.flushLsn));
     const key = keyOf(context, holder, position);
     const sharedCommit =
       found.get(key) ??
@@ -64,7 +70,10 @@ export async function withPageserverCommits(
     const reading = observation.get(id);
     if (sharedCommit === undefined || reading === undefined) continue;
     found.set(key, sharedCommit);
-    compared.set(id, { ...reading, answer: { kind: 'Status', status: { ...status, sharedCommit } } });
+    const join = await checkJoin(context, holder, sharedCommit, ingested, { before, found }, deadline.signal);
+    signal.throwIfAborted();
+    const checked = join === undefined ? sharedCommit : { ...sharedCommit, join };
+    compared.set(id, { ...reading, answer: { kind: 'Status', status: { ...status, sharedCommit: checked } } });
   }
   tracking.keepSharedCommits(found);
   return compared;
@@ -101,18 +110,42 @@ async function compare(
   position: Lsn,
   signal: AbortSignal,
 ): Promise<SharedCommit | undefined> {
-  const { timelineStartLsn: startLsn, flushLsn: endLsn, walSegmentSize: segmentBytes } = status;
-  if (position <= startLsn) return undefined;
+  if (position <= status.timelineStartLsn) return undefined;
   const latestUs = await lastCommitTime(context, position, signal);
-  const wal = {
-    startLsn,
-    endLsn,
-    segmentBytes,
-    readByte: byteReaderOf(context, id, signal, limits.fingerprintTimeoutMs),
-  };
+  const wal = walOf(context, { id, status }, signal);
   if (latestUs !== undefined) return await compareLastCommit(context, wal, position, latestUs, signal);
   // The pageserver has no commit to compare yet. Its history still differs if its position lies inside one of the replica's WAL records.
   return (await splitsRecord(wal, position)) ? { continuity: 'No', lsn: position, askedLsn: position } : undefined;
+}
+
+/** The comparisons of the last reconcile, and those of this one. */
+interface Cache {
+  readonly before: ReadonlyMap<string, SharedCommit> | undefined;
+  readonly found: Map<string, SharedCommit>;
+}
+
+/**
+ * For a replica that has the pageserver's last commit: whether the pageserver had another history before it. Undefined if nothing suggests
+ * that. Further WAL cannot change the answer, so it is kept until the pageserver restarts.
+ */
+async function checkJoin(
+  context: ReconcileContext,
+  { id, status }: Holder,
+  last: SharedCommit,
+  ingested: Ingested,
+  { before, found }: Cache,
+  signal: AbortSignal,
+): Promise<Join | undefined> {
+  const { cluster, timeline, record } = context;
+  if (last.continuity !== 'Yes' || last.askedLsn !== ingested.lowestLsn) return undefined;
+  const forks = possibleJoinsOf(record.positions.baseline, status, ingested).filter((fork) => fork <= last.lsn);
+  if (forks.length === 0 || record.memberFacts.damaged.includes(id)) return undefined;
+  const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
+  const key = ['join', startedMs, id, status.timelineStartLsn, status.lastLogTerm, ...forks].join(' ');
+  const probe = joinProbeOf(context, walOf(context, { id, status }, signal), signal);
+  const join = before?.get(key)?.join ?? (await searchJoin(probe, forks, ingested).catch(ignoreFailure));
+  if (join !== undefined) found.set(key, { ...last, join });
+  return join ?? { kind: 'Unknown' };
 }
 
 /**
@@ -143,10 +176,40 @@ export async function compareLastCommit(
   return { continuity: continuityOf<CommitTime>({ timeUs, earlierUs }, [commit]), lsn: commit.lsn, askedLsn: position };
 }
 
-async function lastCommitTime({ cluster, timeline }: Asking, at: Lsn, signal: AbortSignal) {
+async function lastCommitTime(asking: Asking, at: Lsn, signal: AbortSignal) {
+  return (await askPageserver(asking, at, signal))?.lastCommitUs;
+}
+
+async function askPageserver({ cluster, timeline }: Asking, at: Lsn, signal: AbortSignal) {
   const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
-  return (await shard?.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs))
-    ?.lastCommitUs;
+  return await shard?.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs);
+}
+
+function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinProbe {
+  const times = new Map<Lsn, bigint | undefined>();
+  const timeAt = async (position: Lsn) => {
+    if (times.has(position)) return times.get(position);
+    const { status, lastCommitUs } = (await askPageserver(asking, position, signal)) ?? {};
+    // An error must not pass for "no commit", because the search would then find a commit where there is none.
+    if (lastCommitUs === undefined && status !== NO_COMMIT_STATUS)
+      throw new Failure('UnexpectedAnswer', `the pageserver has responded with status ${status}`);
+    times.set(position, lastCommitUs);
+    return lastCommitUs;
+  };
+  return {
+    timeAt,
+    hasCommit: async (position) => {
+      const timeUs = await timeAt(position);
+      if (timeUs === undefined) return { continuity: 'Unknown', lsn: position };
+      return await compareLastCommit(asking, wal, position, timeUs, signal);
+    },
+    replicaTimeBetween: async (startLsn, untilLsn) => (await findLastCommit({ ...wal, startLsn }, untilLsn))?.timeUs,
+  };
+}
+
+function walOf(asking: Asking, { id, status }: Holder, signal: AbortSignal): SparseWal {
+  const { timelineStartLsn: startLsn, flushLsn: endLsn, walSegmentSize: segmentBytes } = status;
+  return { startLsn, endLsn, segmentBytes, readByte: byteReaderOf(asking, id, signal, limits.fingerprintTimeoutMs) };
 }
 
 /** Reads single bytes of a replica's WAL, with one request each. */

@@ -79,6 +79,11 @@ export interface Baseline extends History {
    * a branch that begins here cannot mix two histories.
    */
   readonly shardsAgreeLsn?: Lsn | undefined;
+  /**
+   * Set if the pageserver has joined two histories, so that its data is corrupt. Up to this LSN it is proven to have only the older one.
+   * No rescue can repair such a timeline.
+   */
+  readonly joinedLsn?: Lsn | undefined;
 }
 
 export interface ReplacedSpan {
@@ -90,6 +95,11 @@ export interface ReplacedSpan {
    */
   readonly untilLsn: Lsn;
   readonly untilMs: number;
+}
+
+/** Whether two histories have commits: on different replicas, or joined in the pageserver. */
+export function hasTwoHistories(baseline: Baseline | undefined): boolean {
+  return (baseline?.conflict ?? baseline?.joinedLsn) !== undefined;
 }
 
 /** Makes a baseline from one log alone, without any earlier knowledge of the timeline. */
@@ -232,6 +242,7 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
     generation,
     rescue,
     fingerprint,
+    joinedLsn: known.joinedLsn,
   };
 }
 

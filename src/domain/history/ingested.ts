@@ -40,8 +40,8 @@ export interface BranchPoint {
 
 /**
  * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
- * pageserver now follows the log's history. It nearly always had that history before too, because it can read on only where a record begins
- * exactly at its position (docs/internals/safety.md lists the exception among the known faults).
+ * pageserver now follows the log's history. It can read on only where a record begins exactly at its position, so it usually had that
+ * history before too. joined.ts deals with the exception.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

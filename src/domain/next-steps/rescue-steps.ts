@@ -42,6 +42,7 @@ interface Causes {
    */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
   ShardsDiffer: NewBranch;
+  HistoriesJoined: NewBranch;
   /**
    * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
    * writes a new record. If that has failed, `failure` says why. Otherwise the rescue has not tried, because a compute is connected.
@@ -153,6 +154,11 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   ShardsDiffer: (cause) =>
     goOnInBranch(
       "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
+      cause,
+    ),
+  HistoriesJoined: (cause) =>
+    goOnInBranch(
+      "The database is corrupt: a compute started on outdated replicas, and the pageserver has appended that compute's WAL to older WAL that the compute lacked. A new branch keeps the older commits, and leaves out all commits of that compute.",
       cause,
     ),
   NoPreviousRecord: ({ timelineId, failure, ...cause }) => {

@@ -222,7 +222,7 @@ function adviseOnLoss({ kind, note }: LostQuorum, isRescuable: boolean): Advice 
   const [lead, { text, action }] =
     kind === 'TwoHistories'
       ? [
-          'Keep pageservers running. Of the two histories of WAL, a rescue keeps the one that the pageserver has',
+          `Keep pageservers running. Of the two histories of WAL, ${isRescuable ? 'a rescue keeps the one that the pageserver has' : 'only one can go on'}`,
           offerRescue(isRescuable),
         ]
       : [`Keep computes and pageservers running. ${BRING_DISK_BACK.text}`, marked(rescueInstead(isRescuable))];

@@ -6,6 +6,7 @@ import {
   withEarlierLoss,
   withFurtherMembers,
 } from '../history/baseline.ts';
+import { withJoin } from '../history/joined.ts';
 import { withOldHorizons, withoutOldHorizons } from '../history/old-horizons.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
 import type { Lsn } from '../lsn.ts';
@@ -123,7 +124,7 @@ export function planRecovery(given: PlanInput): Planned {
 /** The stored baseline, corrected by what has happened since it was stored. */
 function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): Baseline | undefined {
   const { lastWhole = [], declared, cluster = [] } = given.sources;
-  const baseline = withForgottenCommits(followNeon(given, statuses), given);
+  const baseline = withJoin(given, withForgottenCommits(followNeon(given, statuses), given), statuses);
   if (baseline === undefined) return undefined;
   return withOldHorizons(withFurtherMembers(baseline, lastWhole, declared ?? cluster), statuses);
 }

@@ -44,6 +44,8 @@ export function judgeByBaseline(
   voters: readonly Replica['id'][],
 ): readonly Replica[] {
   if (baseline === undefined) return replicas;
+  if (baseline.joinedLsn !== undefined)
+    return doubt(replicas, () => "the pageserver has other WAL before this replica's, so the database is corrupt");
   const replaced =
     baseline.replacedBytes === undefined
       ? undefined

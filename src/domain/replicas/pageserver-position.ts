@@ -1,5 +1,5 @@
 import { PAGE_HEADER_BYTES_MAX } from '../history/history.ts';
-import { hasTakenCommit, type Ingested } from '../history/ingested.ts';
+import { differsFromPageserver, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
@@ -19,7 +19,7 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 /**
  * Whether the replica has to wait for proof that it continues the pageserver's history. Proof is needed after a compute has sent the
  * replica WAL beyond the pageserver's position. Either of two facts is proof: the replica has the pageserver's last commit, or
- * every shard has read more WAL.
+ * every shard has read more WAL. Neither counts while the pageserver may have joined that WAL to another history.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -28,11 +28,13 @@ export function awaitsPageserver(
 ): boolean {
   if (status === undefined || ingested?.shortfall === undefined) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
+  if (status.sharedCommit?.join?.kind === 'Unknown') return true;
   // Only the first shard reports its last commit. That commit proves nothing about a shard at another position.
   if (lowestLsn === highestLsn && hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
   // The pageserver reads only committed WAL. A replica that ends before the furthest shard is judged by `judgeByPageserver`.
   const offersWal = status.commitLsn > lowestLsn && maxLsn(status.commitLsn, status.flushLsn) >= highestLsn;
-  if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || !offersWal) return false;
+  const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
+  if (hasReadOn || status.timelineStartLsn >= lowestLsn || !offersWal) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
   // Proof is needed in two cases:
   // - The replica was hollow at the last read.

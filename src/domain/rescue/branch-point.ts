@@ -10,8 +10,9 @@ import type { Rescue } from './rescue.ts';
 type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
 
 /**
- * The LSN at which a database goes on in a new branch if its timeline cannot be rescued. It is the lowest position of any shard, unless
- * the shards may have read different WAL before that position. They may have if they are at different positions, and:
+ * The LSN at which a database goes on in a new branch if its timeline cannot be rescued. It is the lowest position of any shard, or the
+ * end of the older history if the pageserver has joined two. It is earlier still if the shards may have read different WAL before that
+ * LSN. They may have if they are at different positions, and:
  * - the timeline has two histories, and the slowest shard is not known to follow either. The branch then begins where they diverge.
  * - one history has replaced another, and the slowest shard has not passed the old one's end, so that a shard may still have the old one.
  * - a shard that was ahead of the seeds has not followed the compute on the seeds. The branch then begins where the seeds do.
@@ -22,7 +23,8 @@ export function branchPointOf(
   { baseline, hadOutdatedVoters = false }: Known,
   rescue?: Rescue,
 ): Lsn {
-  if (lowestLsn === highestLsn) return lowestLsn;
+  const soundLsn = minLsn(lowestLsn, baseline?.joinedLsn ?? lowestLsn);
+  if (lowestLsn === highestLsn) return soundLsn;
   const span = baseline?.replacedSpan;
   // The span has only the first replacement. `replacedEndLsn` also covers later ones.
   const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
@@ -33,7 +35,7 @@ export function branchPointOf(
     isLeftBehind ? rescue.lsn : undefined,
     hadOutdatedVoters ? baseline?.shardsAgreeLsn : undefined,
   ];
-  return bounds.filter((each) => each !== undefined).reduce(minLsn, lowestLsn);
+  return bounds.filter((each) => each !== undefined).reduce(minLsn, soundLsn);
 }
 
 export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Rescue): ShardDoubt | undefined {
@@ -45,8 +47,8 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The existing branches of a retired timeline that begin after the last LSN at which its shards are known to agree. Such a branch may mix
- * two histories. The advised branch is left out, because a person has just chosen its LSN.
+ * The existing branches of a retired timeline that may mix two histories. They begin after the last LSN at which its shards are known to
+ * agree, or after `joinedLsn`. The advised branch is left out, because a person has just chosen its LSN.
  */
 export function branchesBetweenShards(
   timeline: TenantTimelineId,
@@ -55,8 +57,9 @@ export function branchesBetweenShards(
   rescue?: Rescue,
 ): TimelineId[] {
   const doubt = doubtAboutShards(ingested, known, rescue);
-  if (doubt === undefined) return [];
-  const agreedLsn = doubt.kind === 'Earlier' ? doubt.lsn : INVALID_LSN;
+  const agreedLsn =
+    doubt === undefined ? known.baseline?.joinedLsn : doubt.kind === 'Earlier' ? doubt.lsn : INVALID_LSN;
+  if (agreedLsn === undefined) return [];
   const advised = advisedBranchOf(timeline, branchPointOf(ingested, known, rescue));
   return (ingested.branches ?? []).flatMap(({ timelineId, lsn }) =>
     lsn > agreedLsn && timelineId !== advised ? timelineId : [],

@@ -1,7 +1,7 @@
 import { knownCommit } from '../replicas/forgotten-commits.ts';
 import { createHash } from 'node:crypto';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId, type TimelineId } from '../ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import { areMajority } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
@@ -91,6 +91,7 @@ export type RescueRefusal =
   | 'ConfigurationUnknown'
   | 'WalBehindGap'
   | 'ShardsDiffer'
+  | 'HistoriesJoined'
   | 'NoPreviousRecord'
   | 'SafekeeperTooOld'
   | 'PodNotRestartable'
@@ -180,6 +181,8 @@ export function needsRescue({ plan, members, replicas }: Planned, earlier?: Earl
  */
 export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
   const input = withoutMixedStorage(given);
+  const joinedLsn = input.baseline?.joinedLsn;
+  if (joinedLsn !== undefined) return planAfterJoin(input, joinedLsn, salt);
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
   const foreignTerm = knownForeignTerm(input, earlier?.foreignTerm);
@@ -210,11 +213,39 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   return { ...plan, ...identify(input, bound, withLastRescue(salt, baseline?.rescue), earlier), refusal };
 }
 
+/**
+ * The plan for a timeline whose pageserver has joined two histories. It can only be retired, and its database goes on in a branch. The plan
+ * lists no lost branch, because the operator cannot tell exactly where the old history ends: branches after `joinedLsn` come into doubt.
+ */
+function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): RescuePlan {
+  const { pageserver, baseline } = input;
+  const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const lsn = minLsn(joinedLsn, position?.lowestLsn ?? joinedLsn);
+  const plan: Draft = {
+    survivor: undefined,
+    source: undefined,
+    lsn,
+    committedLsn: furthestCommit(input, undefined, undefined),
+    lostBranches: [],
+    pageserverLsn: position?.highestLsn,
+    remoteLsn: INVALID_LSN,
+    unusedRemoteLsn: undefined,
+    readsPartialSegments: false,
+    hasCompute: false,
+    foreignTerm: undefined,
+    replacedBytes: baseline?.replacedBytes ?? 0n,
+    absent: [],
+    deletes: [],
+  };
+  const refusal = refusalOfPageserver(pageserver) ?? 'HistoriesJoined';
+  return { ...plan, ...identify(input, withoutGrowingLoss(plan, refusal, baseline), salt), refusal };
+}
+
 /** The plan as its id covers it. The id leaves out a loss that grows with every commit, because no decision would ever match it. */
 function withoutGrowingLoss(plan: Draft, refusal: RescueRefusal | undefined, baseline: Baseline | undefined): Draft {
   // The timeline can only be retired, which deletes no WAL. A compute may still be writing to a replica that the rescue cannot use, or for
   // one of the shards.
-  if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer')
+  if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
   // The baseline grows with the commits of a compute that the plan gives up as a whole.
   const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
@@ -362,11 +393,15 @@ function refusalOf(input: RescueInput, plan: Draft): RescueRefusal | undefined {
   const { pageserver, members, unrestartable = [] } = input;
   const present = members.all.filter((id) => !plan.absent.includes(id));
   if (!areMajority(present, members.sets)) return 'TooFewSafekeepers';
-  if (pageserver.kind === 'Unknown') return 'PageserverUnreachable';
-  if (pageserver.kind === 'NoTimeline') return 'NotOnPageserver';
-  const refusal = plan.survivor === undefined ? refusalOfSeeds(input, plan) : undefined;
+  const refusal =
+    refusalOfPageserver(pageserver) ?? (plan.survivor === undefined ? refusalOfSeeds(input, plan) : undefined);
   const isStuck = restartsOf(input, plan).some((id) => unrestartable.includes(id));
   return refusal ?? (isStuck ? 'PodNotRestartable' : undefined);
+}
+
+function refusalOfPageserver({ kind }: RescueInput['pageserver']): RescueRefusal | undefined {
+  if (kind === 'Unknown') return 'PageserverUnreachable';
+  return kind === 'NoTimeline' ? 'NotOnPageserver' : undefined;
 }
 
 function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefined {

@@ -9,6 +9,7 @@ import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
 import { presentOf } from './present.ts';
 import { awaitsCompute, isOverlong, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
 import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
+import { hasTwoHistories } from '../history/baseline.ts';
 import { isRelay } from '../history/history.ts';
 import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
@@ -18,7 +19,12 @@ import { abandon, enter, retire } from './transitions.ts';
 // and from what the status has stored, so after a crash the next operator can go on.
 
 /** The reasons for refusing a rescue that are permanent. The database can then go on only in a new branch. */
-const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', 'ShardsDiffer', 'NoPreviousRecord']);
+const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set([
+  'WalBehindGap',
+  'ShardsDiffer',
+  'HistoriesJoined',
+  'NoPreviousRecord',
+]);
 
 /** The rescue's next step, as a pure function. Undefined when the rescue has ended, and nothing is left to do. */
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
@@ -125,7 +131,7 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   if (!isUnderWay(rescue)) return undefined;
   const isCancelled = decision?.order === 'Cancel' && decision.id === rescue.id && mayCancel(rescue);
   // Abandon the rescue if a second history has turned up, because the person decided without knowing of it.
-  const isOverruled = input.baseline?.conflict !== undefined;
+  const isOverruled = hasTwoHistories(input.baseline);
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
   // The rescue's list of members is outdated: the storage controller has migrated the timeline to other members. Refuse, so that no seed is

@@ -159,7 +159,8 @@ export function isUnproven(
   { survivor, source }: Pick<ReturnType<typeof chooseSource>, 'survivor' | 'source'>,
 ): boolean {
   const chosen = replicas.find(({ id }) => id === (survivor ?? source));
-  return chosen !== undefined && pageserver.kind === 'Position' && chosen.status?.sharedCommit?.continuity !== 'Yes';
+  const { continuity, join } = chosen?.status?.sharedCommit ?? {};
+  return chosen !== undefined && pageserver.kind === 'Position' && (continuity !== 'Yes' || join?.kind === 'Unknown');
 }
 
 /** Whether a rescue has to go on without this member, because the rescue can neither read nor replace the member's replica. */

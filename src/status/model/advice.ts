@@ -65,7 +65,7 @@ function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Adv
 }
 
 export function hasTwoHistories({ status }: SafekeeperTimeline): boolean {
-  return status?.baseline?.conflict !== undefined;
+  return (status?.baseline?.conflict ?? status?.baseline?.joinedLsn) !== undefined;
 }
 
 /** Whether `rescue` would begin the timeline's plan. */

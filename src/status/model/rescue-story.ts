@@ -157,12 +157,9 @@ function hasRemoteWalAfterSource(entry: RescueEntry): boolean {
   return phase === 'Planned' && source !== undefined && isAhead && readsRemoteWal(entry);
 }
 
-/**
- * Whether the rescue keeps a history that has replaced commits. The pageserver has then either never had those commits, or has read on
- * after them, because a record of the new history happened to begin at its position.
- */
-function mayBeSpliced({ walReplacedBytes = 0, foreignTerm, pageserverLsn }: RescueEntry): boolean {
-  return walReplacedBytes > 0 && foreignTerm === undefined && pageserverLsn !== undefined;
+/** Whether the rescue keeps a history that has replaced commits, without proof that the pageserver has only that history. */
+function mayBeJoined({ isUnproven = false, walReplacedBytes = 0 }: RescueEntry): boolean {
+  return isUnproven && walReplacedBytes > 0;
 }
 
 function whatIsUnknown(entry: RescueEntry) {
@@ -191,7 +188,7 @@ function whatIsUnknown(entry: RescueEntry) {
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
-    mayBeSpliced(entry) &&
+    mayBeJoined(entry) &&
       "whether the pageserver has the replaced commits after all, and has joined the new compute's WAL to them, which corrupts the database: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
     entry.refusesUnseenCompute === true &&
       'whether a compute that the operator has not seen has started on the outdated replicas: it cannot continue, and its commits are lost',

@@ -9,6 +9,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
+import { JoinChecks } from './joins.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
@@ -44,6 +45,7 @@ export class RescueChecks {
   private readonly decided = new Map<Timeline, Decided>();
   private readonly corrupted = new Set<Timeline>();
   private readonly shards: ShardChecks;
+  private readonly joins: JoinChecks;
   private readonly failures: Finding[] = [];
   private readonly lately: Lately;
   private faultAtMs = -Infinity;
@@ -53,6 +55,7 @@ export class RescueChecks {
     this.pageserver = pageserver;
     this.knowledge = knowledge;
     this.shards = new ShardChecks(world, pageserver, knowledge);
+    this.joins = new JoinChecks(world, pageserver, knowledge);
     this.lately = new Lately(world.time);
     world.kubernetes.observers.add(({ plural }) => {
       if (plural === 'safekeepertimelines')
@@ -78,6 +81,7 @@ export class RescueChecks {
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
       yield* this.shards.check(timeline);
+      yield* this.joins.check(timeline);
       const isDead = pageserver.cannotServe(timeline);
       // Without an object only the cluster's message counts it.
       const isRetired = resources.objectOf(timeline)
@@ -87,6 +91,7 @@ export class RescueChecks {
         isRetired &&
         !isDead &&
         !timeline.isGivenUp &&
+        pageserver.joinOf(timeline) === undefined &&
         !this.isCutOffByGap(timeline) &&
         !this.doShardsStayApart(timeline)
       )

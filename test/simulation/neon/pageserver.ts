@@ -21,6 +21,8 @@ interface Position {
   log: Log;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
+  /** Where it has last read on in another history, and who wrote the records on both sides. A crash may have undone that. */
+  join?: { readonly at: number; readonly authors: ReadonlyArray<object | undefined> };
   /** The same of the second shard. */
   readonly second?: Position | undefined;
 }
@@ -35,6 +37,8 @@ export class Pageserver {
   hasRemoteStorage = true;
   /** Timelines of which it has taken WAL that does not continue its own. */
   readonly corrupted = new Set<Timeline>();
+  /** For a timeline, a position at which a record begins in every history. The first shard reads on there, whatever it has. */
+  readonly commonBoundaries = new Map<Timeline, number>();
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
   readonly otherTimeouts = new Map<string, string | undefined>();
@@ -103,6 +107,14 @@ export class Pageserver {
   contradicts(timeline: Timeline, { log, start = 0 }: Replica, { memory, authors } = this.of(timeline)): boolean {
     const end = Math.floor(Math.min(memory, log.end));
     return end > start && authorAt(log, end) !== authors[end];
+  }
+
+  /** The last position before which it has one history, if it has two. */
+  joinOf(timeline: Timeline): number | undefined {
+    const { join, memory, authors } = this.of(timeline);
+    const isLeft =
+      join !== undefined && memory > join.at && join.authors.every((each, at) => authors[join.at + at] === each);
+    return isLeft ? join.at : undefined;
   }
 
   /** Makes the timeline a branch at the ancestor's position. Its own WAL stays as it is. */
@@ -341,7 +353,9 @@ export class Pageserver {
   /** It knows no terms. In the middle of another history it finds no record, but where a replica begins it takes any. */
   private take(timeline: Timeline, position: Position, { commit, start = 0 }: Replica, log: Log): void {
     const { memory, authors } = position;
-    if (start > memory || commit < memory + 1 || (start < memory && authorAt(log, memory) !== authors[memory])) return;
+    const isSplit = start < memory && authorAt(log, memory) !== authors[memory];
+    if (start > memory || commit < memory + 1 || (isSplit && this.commonBoundaries.get(timeline) !== memory)) return;
+    if (isSplit) position.join = { at: memory, authors: [authors[memory], authorAt(log, memory + 1)] };
     const next = authorAt(log, memory + 1) as Partial<Author>;
     if (next !== authors[memory] && 'previous' in next && next.previous !== authors[memory])
       this.corrupted.add(timeline);

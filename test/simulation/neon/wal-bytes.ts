@@ -56,7 +56,8 @@ export function digestOfByte(neon: Neon, timeline: Timeline, replica: Replica, a
     const isSplit = pageserver
       .shardsOf(timeline)
       .some((shard) => position === shard.memory && pageserver.contradicts(timeline, replica, shard));
-    if (isRemote || !isSplit) link.writeBigUInt64LE(BigInt(commitAddresses(position)[0]!));
+    const isCommon = pageserver.commonBoundaries.get(timeline) === position;
+    if (isRemote || isCommon || !isSplit) link.writeBigUInt64LE(BigInt(commitAddresses(position)[0]!));
     return sha256(link.subarray(inLink, inLink + 1));
   }
   const inCommit = commitAddresses(position).indexOf(address);

@@ -183,6 +183,34 @@ export const LOST_QUORUM_ACTIONS = {
     operator.start();
     return `all volumes go back, ${crashes ? 'the pageserver crashes, ' : ''}and a second compute gets the last term of ${timeline.name}`;
   },
+
+  /** The replicas go back, and a record of the next compute begins exactly at the pageserver's position. */
+  async joinHistories(world, { timeline, pick }) {
+    const { neon, pageserver, operator, inService } = world;
+    if (pageserver?.isDown !== false) return;
+    timeline.compute = undefined;
+    await world.pass(pick([5, ROUND_S]));
+    world.backUp();
+    neon.startCompute(timeline);
+    await world.pass(pick([3, 10, 20]));
+    timeline.compute = undefined;
+    await world.pass(pick([2, ROUND_S + STORE_S + 10, ROUND_S + STORE_S + 10]));
+    if (pick([true, false])) pageserver.upload();
+    const isWatched = pick([true, true, false]);
+    if (!isWatched) operator.kill();
+    for (const each of neon.liveTimelines) each.compute = undefined;
+    for (const each of inService) world.deletePod(each);
+    for (const each of inService) world.rollBack(each);
+    neon.emit('fault');
+    await world.pass(pick([0, ROUND_S]));
+    pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
+    neon.startCompute(timeline);
+    await world.pass(pick([25, 40]));
+    if (pick([true, false])) timeline.compute = undefined;
+    if (pick([true, true, false])) pageserver.upload();
+    if (!isWatched) operator.start();
+    return `all volumes go back, and a record of the next compute of ${timeline.name} begins at the pageserver's position`;
+  },
 } satisfies Actions;
 
 function write(timeline: Timeline, recordCount: number): void {

@@ -33,13 +33,10 @@ test('a plan says when its replica could not be compared with the pageserver', (
   expect(told({ survivor: 1 })['Unknown']).not.toContain('compared');
 });
 
-test('a plan that keeps a replacing history warns that the pageserver may have joined both', () => {
+test('a plan warns of joined histories only if it keeps a replacing history that could not be compared', () => {
   const replaced = { survivor: 1, walLostBytes: 9, walReplacedBytes: 9 };
-  expect(told(replaced)['Unknown']).toContain('#two-histories-in-one-pageserver');
-  for (const other of [
-    { ...replaced, foreignTerm: '4' },
-    { survivor: 1, walLostBytes: 9 },
-  ])
+  expect(told({ ...replaced, isUnproven: true })['Unknown']).toContain('#two-histories-in-one-pageserver');
+  for (const other of [replaced, { survivor: 1, walLostBytes: 9, isUnproven: true }])
     expect(told(other)['Unknown']).not.toContain('joined');
 });
 

@@ -38,9 +38,9 @@ function causeOfRefusal(
   kind: RescueRefusal,
   failure: string | undefined,
 ): RescueCause {
-  const { pageserver, members, movedTo, unrestartable: [id] = [] } = input;
+  const { pageserver, members, unrestartable: [id] = [] } = input;
   const { cluster, timeline } = observed;
-  const { tenantId, timelineId } = timeline;
+  const { timelineId } = timeline;
   const controller = cluster.spec.storageController;
   const branch = () => newBranch(observed, input);
   switch (kind) {
@@ -52,17 +52,14 @@ function causeOfRefusal(
       const path = `timeline/${timelineId}/archival_config`;
       return { kind, unarchive: toPageserver(observed, 'PUT', path, { state: 'Unarchived' }) };
     }
-    case 'ConfigurationUnknown': {
-      const outdated = movedTo === undefined ? undefined : whyNotFollowed(observed, movedTo);
-      if (outdated !== undefined) return outdated;
-      const origin = controller?.url ?? 'http://STORAGE-CONTROLLER:1234';
-      return { kind, url: `${origin}/debug/v1/tenant/${tenantId}/timeline/${timelineId}/locate` };
-    }
+    case 'ConfigurationUnknown':
+      return whyUnconfigured(observed, input);
     case 'WalBehindGap':
       return input.replicas.some(({ state, status }) => state === 'Damaged' && status?.compute === 'Streaming')
         ? { kind: 'ComputeOnDamaged', timelineId }
         : { kind, ...branch() };
     case 'ShardsDiffer':
+    case 'HistoriesJoined':
       return { kind, ...branch() };
     case 'NoPreviousRecord':
       return { kind, timelineId, failure, ...branch() };
@@ -75,6 +72,14 @@ function causeOfRefusal(
     case 'BranchPointLost':
       return { kind };
   }
+}
+
+function whyUnconfigured(observed: Observed, { movedTo }: RescueInput): RescueCause {
+  const outdated = movedTo === undefined ? undefined : whyNotFollowed(observed, movedTo);
+  if (outdated !== undefined) return outdated;
+  const { tenantId, timelineId } = observed.timeline;
+  const origin = observed.cluster.spec.storageController?.url ?? 'http://STORAGE-CONTROLLER:1234';
+  return { kind: 'ConfigurationUnknown', url: `${origin}/debug/v1/tenant/${tenantId}/timeline/${timelineId}/locate` };
 }
 
 function newBranch(observed: Observed, input: RescueInput) {

@@ -25,6 +25,7 @@ import { withIgnored, describeLoss, describeRetirement, describeStep } from './w
 import type { Obstacle } from './causes.ts';
 import { type RescueObstacle, stepOfRescue } from '../../../domain/next-steps/rescue-steps.ts';
 import { commandOf } from '../../../domain/advice.ts';
+import { formatLsn } from '../../../domain/lsn.ts';
 import { disksLost } from '../../../domain/next-steps/lost-quorum.ts';
 import { addressOf } from '../advise.ts';
 import { NO_COMMAND, storeCommand } from '../../../api/command.ts';
@@ -79,6 +80,11 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   };
   const ordinary = acted.planned.plan;
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
+  if (plan.refusal === 'HistoriesJoined') {
+    const message = `The pageserver has joined two histories of WAL, so the data after ${formatLsn(plan.lsn)} is corrupt.`;
+    const joined = { ...ordinary, cause: { kind: 'TwoHistories' }, remedy: 'Rescue', message } as const;
+    return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
+  }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
   // If the status offers nothing but the rescue, its message describes the loss, instead of saying why an ordinary recovery is blocked.
   // That includes the case where both a rescue and `force-donor` would work, because the status then offers only the rescue.

@@ -35,7 +35,7 @@ export async function findTimes(
     pageserverStarted: format(kept?.startedMs),
   };
   if (lostBytesOf(plan) === 0n || baseline === undefined) return times;
-  if (plan.replacedBytes === 0n) {
+  if (losesLastCommits(plan)) {
     const lostUntil = plan.committedLsn <= baseline.endLsn ? format(lastCommitSeenMs(baseline)) : undefined;
     return { ...times, lostAfter: times.lastKept, lostUntil };
   }
@@ -49,6 +49,11 @@ export async function findTimes(
     lostAfter: format(shared?.lastCommitMs),
     lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
   };
+}
+
+/** Whether the lost commits are those after the plan's LSN, rather than earlier ones that other WAL has replaced. */
+function losesLastCommits({ replacedBytes, refusal }: RescuePlan): boolean {
+  return replacedBytes === 0n || refusal === 'HistoriesJoined';
 }
 
 /** Whether the pageserver had no commit when the times were stored, and has read more WAL since. */

@@ -28,6 +28,8 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
 export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
+  if (refusal === 'HistoriesJoined')
+    return 'The pageserver has joined two histories of WAL, so start no compute on this timeline. Keep it, because its branches use its earlier data.';
   const why =
     refusal === undefined ? 'Its rescue could not be finished' : `The timeline cannot go on under its id (${refusal})`;
   return `${why}. Its data stays on the pageserver, and its branches can still use that data.`;

@@ -21,9 +21,9 @@ async function padTo(branch: Branch, goal: bigint): Promise<void> {
   }
 }
 
-/** Returns the branch, whose rows are those of the first history, and the time before the second history's compute started. */
-async function spliceHistories(site: Site) {
-  const branch = await site.branch('spliced');
+/** Returns the branch, with the rows of the first history. */
+async function joinHistories(site: Site, isWatched: boolean) {
+  const branch = await site.branch('joined');
   const position = async () =>
     parseLsn((await site.neon.positions()).find((each) => each.timeline_id === branch.timeline).last_record_lsn)!;
   site.main.isWriting = false;
@@ -50,46 +50,49 @@ async function spliceHistories(site: Site) {
   await untilPlanned(site, branch);
   await branch.kill();
 
-  const [stoppedLsn, time] = [await position(), new Date().toISOString()];
+  const stoppedLsn = await position();
+  if (!isWatched) await site.kubernetes!.killOperator();
   await branch.start();
   await padTo(branch, stoppedLsn);
   await branch.sql('select txid_current()');
   await until('the pageserver to read the second history', async () => (await position()) > stoppedLsn);
+  for (let count = 0; count < 30; count++) await branch.sql('select txid_current()');
   await branch.kill();
-  return { branch, time };
+  if (!isWatched) await site.kubernetes!.restartOperator();
+  return branch;
 }
 
-export const SPLICED_HISTORIES: Readonly<Record<string, History>> = {
-  "rescue: a record of a second history begins at the pageserver's position, and the runbook finds the first": {
+/** The advised branch has to have every row of the first history. */
+function history(isWatched: boolean): History {
+  return {
     isRescue: true,
     needsOperator: true,
     mode: 'Operator',
     async play(site) {
       const { neon } = site;
       const kubernetes = site.kubernetes!;
-      const { branch, time } = await spliceHistories(site);
-      const { times } = await until('a plan with replaced commits', async () => {
-        const { rescue } = (await kubernetes.timelineObject(branch.timeline)).status;
-        return rescue?.walReplacedBytes > 0 && rescue.survivor !== undefined && rescue;
+      const branch = await joinHistories(site, isWatched);
+      const statusOf = async () => (await kubernetes.timelineObject(branch.timeline)).status;
+      const { rescue, message } = await until('the refusal', async () => {
+        const status = await statusOf();
+        return status.rescue?.refusal === 'HistoriesJoined' && status;
       });
-      await kubernetes.command('rescue', '--yes', '--delete-outdated');
+      say(`${message} ${JSON.stringify(rescue)}`);
+      await kubernetes.command('rescue', '--yes', '--delete-outdated').catch((error: Error) => say(error.message));
 
-      const url = `${CONTROLLER_URL}${branch.path}`;
-      const { lsn } = await ask(`${url}/get_lsn_by_timestamp?timestamp=${time}`);
-      const lastCommit = await ask(`${url}/get_timestamp_of_lsn?lsn=${lsn}`);
-      say(`${JSON.stringify(times)}: the last commit before ${lsn} is of ${lastCommit}`);
-      site.check(Date.parse(lastCommit) > Date.parse(times.lostAfter) + 1_000, 'the check finds no replaced commit');
-      const request = {
-        new_timeline_id: 'ab'.repeat(16),
-        ancestor_timeline_id: branch.timeline,
-        ancestor_start_lsn: lsn,
-      };
+      const request = JSON.parse(/-d '(.*?)'/.exec(rescue.command)![1]!);
       await until('the branch', () => ask(`${CONTROLLER_URL}/v1/tenant/${neon.tenant}/timeline`, 'POST', request));
+      await until('the retirement', async () => (await statusOf()).rescue.phase === 'Retired');
       const ids = ['--tenant-id', neon.tenant, '--timeline-id', request.new_timeline_id];
       await neon.local('mappings', 'map', '--branch-name', 'first', ...ids);
       const first = new Branch(neon, 'first', request.new_timeline_id, branch.rows);
       for (const row of branch.possibleRows) first.possibleRows.add(row);
       site.branches.splice(1, 1, first);
     },
-  },
+  };
+}
+
+export const JOINED_HISTORIES: Readonly<Record<string, History>> = {
+  'rescue: the pageserver joins two histories': history(true),
+  'rescue: the pageserver joins two histories while no operator runs': history(false),
 };

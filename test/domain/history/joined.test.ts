@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { possibleJoinsOf, withJoin } from '../../../src/domain/history/joined.ts';
+import { baselineOf, written } from '../../support/domain/rescues.ts';
+
+const known = baselineOf(written(500, [1, 100]));
+const logOf = (...values: Parameters<typeof written>) => written(...values).status;
+const showing = (join: object) => ({ ...logOf(900, [1, 100], [2, 500]), sharedCommit: { continuity: 'Yes', join } });
+const at = (lsn: bigint, more = {}) => ({ lowestLsn: lsn, highestLsn: lsn, ...more });
+const JOINED = showing({ kind: 'Joined', forkLsn: 500n, lsn: 700n });
+
+test('a join is looked for only where the pageserver may have had more of another history', () => {
+  const continued = logOf(900, [1, 100], [2, 500]);
+  expect(possibleJoinsOf(known, continued, at(900n))).toEqual([]);
+  expect(possibleJoinsOf(known, continued, at(900n, { shortfall: { lsn: 500n } }))).toEqual([]);
+  expect(possibleJoinsOf(known, continued, at(900n, { shortfall: { lsn: 700n } }))).toEqual([500n]);
+  expect(possibleJoinsOf(known, logOf(900, [1, 100], [2, 300]), at(900n))).toEqual([300n]);
+});
+
+test('a join outlasts the replicas that have shown it', () => {
+  const baseline = withJoin({ baseline: known, ingested: at(900n) }, known, [JOINED]);
+  expect(baseline).toMatchObject({ joinedLsn: 700n, replacedBytes: 200n });
+  for (const logs of [[], [showing({ kind: 'Unknown' })]])
+    for (const ingested of [at(900n), undefined])
+      expect(withJoin({ baseline, ingested }, known, logs)?.joinedLsn).toBe(700n);
+});
+
+test.each([
+  ['the pageserver has gone back', at(700n), []],
+  ['a replica proves one history', at(900n), [JOINED, showing({ kind: 'OneHistory' })]],
+])('a join is forgotten when %s, but not the loss of the old commits', (_when, ingested, logs) => {
+  const baseline = { ...known, joinedLsn: 700n, replacedBytes: 200n };
+  expect(withJoin({ baseline, ingested }, baseline, logs)).toEqual({ ...known, replacedBytes: 200n });
+});
