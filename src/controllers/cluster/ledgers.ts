@@ -142,7 +142,7 @@ export class Ledgers {
       const fields = { cluster: key, count: forgotten.length, first: forgotten.slice(0, LOGGED_NAMES_MAX) };
       this.options.log.warn(
         fields,
-        "Some timelines are in the ConfigMaps with the timelines' positions, but on no safekeeper. They count as deleted, because the previous operator did not keep those ConfigMaps up to date",
+        "Some timelines are in the ConfigMaps with the timelines' positions, but on no safekeeper. These timelines count as deleted, because the previous operator did not keep those ConfigMaps up to date",
       );
     }
     const isCheckDue = nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS;

@@ -100,7 +100,8 @@ export function noticesOf(
     TermAheadOfClock: when(aheadOfClock, (first) => `${REASONS.TermAheadOfClock} The first such timeline: ${first}.`),
     LeftoverReplicas: when(
       leftoverCount || undefined,
-      (count) => `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines: ${count}.`,
+      (count) =>
+        `${REASONS.LeftoverReplicas} These replicas endanger nothing, and are not restored. Timelines: ${count}.`,
     ),
     LeftoverSeals: describeForgottenSeals(cluster),
     RecordsIncomplete: when(

@@ -66,7 +66,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   RetryBackoff: { todo: 'Do nothing yet. The message has the error of the last attempt.' },
   CommitsWaiting: {
     todo: prose`Do nothing while Stalled is False. After the grace period the operator restores this timeline first, ignoring ${code('spec.recovery.maxRate')}.`,
-    more: 'If the condition Stalled is True, remove the cause that it names. Then find out why a remaining member lags behind the compute: check its disk, and its connection to the compute.',
+    more: 'If the condition Stalled is True, remove the cause that it names. Then find out why a remaining member lags behind the compute: check that member’s disk, and its connection to the compute.',
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
@@ -75,7 +75,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecoveryKeepsFailing: {
     todo: 'Remove the cause that the message names.',
-    more: 'Check that the recipient reaches its peers: it makes the copy with its own token and certificates, not with the operator’s. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
+    more: 'Check that the safekeeper that receives the copy reaches its peers: it makes the copy with its own token and certificates, not with the operator’s. Changing the annotation safekeeper.dev/reconcile-at starts the next attempt at once.',
   },
   RecoveryProposed: { todo: 'Approve the proposed recovery if you agree with it.' },
   ApprovalNeeded: {
@@ -104,7 +104,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
-    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
+    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send ${DELETE_REPLICA} to that safekeeper.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
   },
   BranchInDoubt: {
     todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
@@ -112,7 +112,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   PageserverHasLastCopy: {
     todo: 'Keep the pageserver running, and write to the timeline once.',
-    more: prose`All replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. It does so within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
+    more: prose`All replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. The pageserver uploads within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
@@ -120,7 +120,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
+    more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches that storage, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
   },
   ReplicaCorrupt: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
@@ -135,7 +135,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecipientDiskFull: {
     todo: 'Free space on the recipient’s disk or enlarge its volume.',
-    more: prose`A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for ${link('leftovers', '../guides/operations.md#what-grows-over-time')} in ${code('quarantine/')} and ${code('tmp/')} of its data directory.`,
+    more: prose`A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for ${link('leftovers', '../guides/operations.md#what-grows-over-time')} in ${code('quarantine/')} and ${code('tmp/')} of the recipient’s data directory.`,
   },
   DonorAtSegmentBoundary: {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
@@ -189,7 +189,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
-    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If you still need the timeline’s commits, bring the old disks back instead. If they are gone, set spec.pageservers and create a SafekeeperTimeline for the timeline, whose status then offers a rescue.',
+    more: 'The pods may keep running while you lift the seals. A compute then creates the timeline again, empty. If you still need the timeline’s commits, bring the old disks back instead. If those disks are gone, set spec.pageservers and create a SafekeeperTimeline for the timeline, whose status then offers a rescue.',
   },
   ReplicaRecreated: {
     todo: prose`Add the init container ${code('restore')} to the pods, so that the next lost disk is refilled before its safekeeper starts. ${{ kind: 'Check' }} shows how.`,
@@ -213,15 +213,15 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   PageserverStuck: {
     todo: 'Read the log of the pageserver.',
-    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode their WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the earlier commits, and the safekeepers have the only copy of the later commits. Keep the data of both, and do not restart the pageserver.',
+    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode the safekeepers’ WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the commits that the rollback removed, and the safekeepers have the only copy of the commits made since. Keep the data of both, and do not restart the pageserver.',
   },
   ObjectsRefused: {
-    todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
+    todo: 'The message says why the API server refuses. Depending on that cause, raise the quota, exempt SafekeeperTimelines from the admission policy, or give the operator permission to create SafekeeperTimelines.',
     more: 'Until the objects can be created, the status and the events of the SafekeeperCluster report on its timelines.',
   },
   TermAheadOfClock: {
     todo: prose`Check the clocks of the nodes that run the operator and ${code('restore')}.`,
-    more: prose`A fence’s term is derived from the time of day, and terms never go back. So if a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as no two run for the same timeline at once. So keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
+    more: prose`A fence’s term is derived from the time of day, and terms never go back. So if a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as no two of them run for the same timeline at once. To ensure that, keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
   },
   RecordsIncomplete: {
     todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,
@@ -238,7 +238,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'Until then nothing is restored.',
   },
   InternalError: {
-    todo: 'Please report this error of the operator, with the message and its log.',
+    todo: 'Please report this error of the operator, with the message and the operator’s log.',
     more: 'Other objects are not affected.',
   },
   SafekeeperIdZero: {

@@ -18,7 +18,8 @@ export const REASONS = {
   ReplicaUnreachable: 'A member is unreachable, or its responses cannot be trusted.',
   GracePeriod: 'A replica is lost; recovery waits in case it returns by itself.',
   WaitingForWitnesses: 'Recovery waits for unreachable members.',
-  WaitingForCompute: "Recovery has to restart the connected compute's walproposer, and waits until it may do so.",
+  WaitingForCompute:
+    "Recovery has to restart the connected compute's walproposer, and waits until that restart is allowed.",
   ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
   ReplicaDetached: 'A compute does not stream to a member, or that member has not caught up.',
   Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
@@ -63,16 +64,18 @@ export const REASONS = {
   SafekeeperIdZero:
     'A safekeeper has id 0. Computes that use membership generations do not count it toward the quorum.',
   CredentialsInvalid: 'A safekeeper refuses the token or certificate.',
-  StormBrake: 'Too much was lost at once on several safekeepers; no recovery is started.',
+  StormBrake:
+    'Too many safekeepers are unreachable, or several have lost too many replicas at once, so no recovery is started.',
   InternalError: 'An unexpected error in the operator: please report it.',
-  DefinitionsOutdated: 'The CRDs on the API server are older than the operator; its statuses lack some fields.',
+  DefinitionsOutdated:
+    'The CRDs on the API server are older than the operator, so the statuses that it writes lack some fields.',
   ObjectsRefused: 'The API server refuses to create SafekeeperTimelines. The timelines are healed all the same.',
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
   PageserverSilent: 'A pageserver gives no usable response, so replicas are not compared with its position.',
   PageserverStuck:
     'A pageserver has not read newly committed WAL for minutes. The replicas may have another history of WAL than the pageserver.',
   TermAheadOfClock:
-    "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until that time, two simultaneous recoveries may get the same term.",
+    "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until the clock catches up, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals:
     'Some timelines are sealed, so no compute can start on them, and the operator does not know these timelines.',

@@ -7,7 +7,7 @@ import { answersOf, hasAnswered, type Observation, type Reading } from '../obser
 
 // Determines the members of a timeline that has no membership configuration.
 
-const NAME_MEMBERS = 'spec.members to the ids of all safekeepers that have it or have lost it.';
+const NAME_MEMBERS = 'spec.members to the ids of all safekeepers that have the timeline or have lost it.';
 
 export function withoutGeneration(observation: Observation, sources: MemberSources): MemberResolution {
   const answered = answersOf(observation);
@@ -34,7 +34,7 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
     return { kind: 'Members', members };
   const third =
     declared.length === 2
-      ? ' If the timeline has only ever had these two, name a third, and add that safekeeper to neon.safekeepers once it has its copy.'
+      ? ' If the timeline has only ever had these two members, name a third, and add that safekeeper to neon.safekeepers once it has its copy.'
       : '';
   const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
   if (cluster === undefined) return { kind: 'MembersUnsure', members, message };

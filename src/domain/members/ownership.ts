@@ -25,7 +25,7 @@ export function planDisowned({ evidence: { ownership } }: PlanInput): Plan | und
   if (ownership === 'NotConfigured' || ![...ownership.values()].includes('Deleted')) return undefined;
   return blocked(
     'TimelineDeleted',
-    'The storage controller reports that the tenant does not have this timeline any more. It is not restored.',
+    'The storage controller reports that the tenant does not have this timeline any more, so the timeline is not restored.',
     undefined,
     { kind: 'DeletedAtController' },
   );

@@ -79,8 +79,8 @@ const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   Compute:
     'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
   Shards:
-    'Find out whether a compute has started on the parent since its first loss. If one has, and this branch begins after the LSN at which you went on in a new branch, give this branch up: run this command with "retire" in place of "keep-branch". Otherwise keep the branch',
-  Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If it was created later, or the pageserver did not restart, keep the branch',
+    'Find out whether a compute has started on the parent since the parent first lost its replicas. If one has, compare this branch with the branch that you created to replace the parent. If this branch begins at a higher LSN, give this branch up: run this command with "retire" in place of "keep-branch". Otherwise keep the branch',
+  Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If the branch was created after that restart, or the pageserver did not restart, keep the branch',
 };
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
@@ -115,7 +115,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     note:
       finished === undefined
         ? undefined
-        : 'If that request changes nothing although all these safekeepers run, their disks were rolled back, and later commits may be lost. ' +
+        : 'If that request changes nothing although all these safekeepers run, their disks were rolled back, and commits made after the change may be lost. ' +
           `To go on without those commits, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
@@ -123,7 +123,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   OutsiderAhead: ({ id }) => ({
     text:
       `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name that safekeeper in spec.members. ` +
-      'If the safekeeper has a successor (spec.replace), stop the compute before this change, and also put the safekeeper back into neon.safekeepers, in place of its successor',
+      'If the safekeeper has a successor (spec.replace), stop the compute before you change spec.members, and also put the safekeeper back into neon.safekeepers, in place of its successor',
   }),
   DeletedAtController: () => ({
     text: 'If the other safekeepers still have the timeline, delete it there with this request',

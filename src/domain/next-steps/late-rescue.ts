@@ -32,22 +32,22 @@ export type LastResort =
 export const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 
 export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, failure }: LateRescue): Advice {
-  if (lacksMember) return { text: `${doing}, which is no longer in the cluster. Add it again` };
+  if (lacksMember) return { text: `${doing}. That safekeeper is no longer in the cluster. Add it again` };
   if (obstacle === undefined && failure !== undefined) {
-    const reported = `Its restore container reports ${failure.reason}: ${sentence(failure.message)}`;
-    return { text: `${doing}, which has not helped so far. ${reported} Remove that cause` };
+    const reported = `The pod's restore container reports ${failure.reason}: ${sentence(failure.message)}`;
+    return { text: `${doing}. Restarting its pod has not helped so far. ${reported} Remove that cause` };
   }
   if (obstacle === undefined && pod !== undefined)
     return {
-      text: `${doing}, which takes long. The log of its restore container says what the last restart did`,
+      text: `${doing}. The rescue is taking longer than expected. The log of that safekeeper's restore container says what the last restart did`,
       action: { kind: 'Logs', pod, container: 'restore' },
     };
   if (obstacle === undefined)
     return {
-      text: `${doing}, which takes long. Check that the safekeepers and the pageserver run, and read their logs`,
+      text: `${doing}. The rescue is taking longer than expected. Check that the safekeepers and the pageserver run, and read their logs`,
     };
   const advice = (deadlock === undefined ? undefined : restartAll(deadlock)) ?? obstacle.advice;
-  const held = `${doing}, which the operator does not do because ${obstacle.message}`;
+  const held = `${doing}. The operator does not restart that safekeeper's pod, because ${obstacle.message}`;
   return advice === undefined ? { text: held } : { ...advice, text: `${held}. ${advice.text}` };
 }
 
@@ -67,7 +67,7 @@ export function giveUpRescue(resort: LastResort): Alternative {
     ...terms,
     text:
       'The last resort is a new branch from what the pageserver has, but spec.pageservers does not say where the pageserver is. ' +
-      `${hasController ? '' : 'Put its host in place of PAGESERVER. '}After this command the status shows how to create the branch`,
+      `${hasController ? '' : "Put the pageserver's host in place of PAGESERVER. "}After this command the status shows how to create the branch`,
     action: namePageserver(hasController),
   };
 }

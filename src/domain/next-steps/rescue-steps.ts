@@ -99,7 +99,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: enable,
   }),
   PageserverNotNamed: ({ hasController }) => ({
-    problem: `No replica is known to be usable, and spec.pageservers does not say where the pageserver is.${hasController ? '' : ' Put its host in place of PAGESERVER.'}`,
+    problem: `No replica is known to be usable, and spec.pageservers does not say where the pageserver is.${hasController ? '' : " Put the pageserver's host in place of PAGESERVER."}`,
     action: namePageserver(hasController),
   }),
   PageserverUnreachable: ({ problem = 'it does not respond' }) => ({
@@ -114,7 +114,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   TooFewSafekeepers: ({ replacedMajority }) => {
     const { text, note } =
       replacedMajority === undefined
-        ? { text: 'Start them, on empty disks if their own are lost', note: undefined }
+        ? { text: 'Start the stopped ones, on empty disks if their own are lost', note: undefined }
         : undoReplacements(replacedMajority);
     return {
       problem: `Fewer than a majority of the timeline's safekeepers are running. ${text}.${note === undefined ? '' : ` ${note}`}`,
@@ -136,7 +136,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   FormerMemberInTheWay: setOldReplicaAside,
   FormerMemberUnreachable: ({ id }) => ({
-    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring it back, on an empty disk if its own is lost. If it is gone for good, name it in spec.replace.`,
+    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring that safekeeper back, on an empty disk if its own is lost. If the safekeeper is gone for good, name it in spec.replace.`,
     action: { kind: 'ListPods' },
   }),
   MembersDiffer: ({ members }) => ({
@@ -145,7 +145,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   WalBehindGap: (cause) =>
     goOnInBranch(
-      'A replica has later WAL that the pageserver cannot read: either there is a gap between the pageserver and that WAL, or that WAL belongs to another history.',
+      "A replica has WAL beyond the pageserver's position, but the pageserver cannot read it: either there is a gap between that position and that WAL, or that WAL belongs to another history.",
       cause,
     ),
   ComputeOnDamaged: ({ timelineId }) => ({
@@ -153,7 +153,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   ShardsDiffer: (cause) =>
     goOnInBranch(
-      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same one.",
+      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same position.",
       cause,
     ),
   HistoriesJoined: (cause) =>
@@ -180,7 +180,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   SafekeeperTooOld: ({ pods }) => {
     const { text, action }: Advice = beforeStop(pods, 'upgrade only its container') ?? {
-      text: 'Upgrade them, or give their pods the restore container, which replaces the replicas',
+      text: 'Upgrade the safekeepers, or give their pods the restore container, which replaces the replicas',
       action: { kind: 'Check' },
     };
     return {
@@ -258,7 +258,7 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
   const who = ids.length === 1 ? `Safekeeper ${own.id} has` : `Each of ${nameAll('safekeeper', ids)} has`;
   const parts = [
     aboutCompute,
-    `${who} a directory of this timeline, and no restore container with which the operator could move it away. `,
+    `${who} a directory of this timeline, and no restore container with which the operator could move that directory away. `,
     ids.length === 1
       ? ''
       : 'Handle one safekeeper at a time, and start no compute on the timeline until all of them have their copies. ',
@@ -284,7 +284,7 @@ function setOldReplicaAside({ members, former }: Causes['FormerMemberInTheWay'])
 }
 
 function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObstacle {
-  const byHand: Advice = { text: 'Restart it, and run rescue again' };
+  const byHand: Advice = { text: 'Restart the safekeeper, and run rescue again' };
   const { text, action } =
     restart === undefined ? byHand : restartPod(restart, byHand, 'Restart its pod before you run rescue again');
   const problem = `Safekeeper ${id} refuses the timeline, because the rescue has removed its replica. ${text}.`;
@@ -299,7 +299,7 @@ function keepCompute(timelineId: TimelineId, pods: readonly PodStop[]): string {
   const warning = warnOfNoVolume(pods);
   return (
     (warning === undefined ? '' : `${warning}. `) +
-    `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep them, first upgrade Neon on each safekeeper, ` +
+    `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep those commits, first upgrade Neon on each safekeeper, ` +
     'without deleting its pod (read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume). Only if you cannot upgrade, ' +
     'give up those commits: connect to the compute, save its rows with pg_dump, and stop it. '
   );

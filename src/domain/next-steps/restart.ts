@@ -95,7 +95,7 @@ export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Adv
   const first =
     mayStopInPlace === 'WithoutComputes'
       ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'
-      : `So the replica has to be replaced inside the pod. A compute would create an empty one, so stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause while the safekeeper is stopped.`;
+      : `So the replica has to be replaced inside the pod. A compute would create an empty replica, so stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause while the safekeeper is stopped.`;
   return {
     text: `${why} ${first} On safekeeper ${id}, ${inPlace("move the replica's directory into quarantine/ while the safekeeper's container is stopped")}`,
   };

@@ -132,14 +132,14 @@ const ROWS = {
       trouble,
       // If no compute writes to the safekeeper, each newly copied replica there falls behind at once, and looks hollow again.
       trouble.reason === 'ReplicaHollow'
-        ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. If a compute does connect, see the log of its restore container`
-        : 'See the log of its restore container',
+        ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. If a compute does connect, see the log of that safekeeper's restore container`
+        : "See the log of the safekeeper's restore container",
       'restore',
     ),
   RemoveCauseAndRestart: ({ repair, restart, cause }) =>
     repair?.kind === 'RestoreFails' &&
     restart !== undefined &&
-    restartPod(restart, byHand(cause), 'Remove the cause, and restart its pod'),
+    restartPod(restart, byHand(cause), "Remove the cause, and restart the safekeeper's pod"),
   RestartEarlier: ({ repair, restart, cause }) =>
     repair?.kind === 'RestartPaused' &&
     restart?.refusals.length === 0 &&

@@ -108,7 +108,7 @@ export function planWithoutDonor(
 export function describeUploaded(replicas: readonly Replica[], { planned }: RecoveryIntent): string {
   const uploaded = replicas.reduce((far, { status }) => maxLsn(far, status?.backupLsn ?? INVALID_LSN), INVALID_LSN);
   return uploaded > planned.flushLsn
-    ? ` Safekeepers had uploaded WAL up to ${formatLsn(uploaded)} to remote storage, which is more than the donor has.`
+    ? ` Safekeepers had uploaded WAL up to ${formatLsn(uploaded)} to remote storage. The donor's WAL ends before that LSN.`
     : '';
 }
 

@@ -427,7 +427,7 @@ function planUnsureMembers(input: PlanInput, members: Members, replicas: readonl
   if (plan.kind !== 'Blocked') return plan;
   return blocked(
     'MembersUnknown',
-    `${message} Set spec.members to the ids of all safekeepers that have it or have lost it.`,
+    `${message} Set spec.members to the ids of all safekeepers that have the timeline or have lost it.`,
     'NameMembers',
   );
 }

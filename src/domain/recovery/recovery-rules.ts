@@ -70,7 +70,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     'GracePeriod',
     input.nowMs + remainingMs,
     lost.isAwaited === true
-      ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. It is copied when the grace period ends, unless it arrives earlier.`
+      ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. The timeline is copied when the grace period ends, unless it arrives earlier.`
       : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless the replica comes back before then.`,
   );
 }

@@ -27,7 +27,7 @@ export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: Safekeepe
   if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
   return (
     `The archive is too old: its log ends at ${describe(archive)}, that of safekeeper ${donor} at ${describe(witness)}, ` +
-    'so it may lack acknowledged commits. Make a new archive, and let no compute write until it is installed. Or use restore instead.'
+    'so the archive may lack acknowledged commits. Make a new archive, and let no compute write until that archive is installed. Or use restore instead.'
   );
 }
 
@@ -43,7 +43,7 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
   }
   // All peers may have lost their WAL, and then nothing shows how old the archive is.
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
-    return 'No peer has any WAL of this timeline to compare the archive with, so it may lack recent commits.';
+    return 'No peer has any WAL of this timeline to compare the archive with, so the archive may lack recent commits.';
   }
   // Only one walproposer is elected in a term. So if the last WAL of two replicas is of the same term, their term histories
   // must be equal up to that term.

@@ -45,11 +45,14 @@ export function judgeByBaseline(
 ): readonly Replica[] {
   if (baseline === undefined) return replicas;
   if (baseline.joinedLsn !== undefined)
-    return doubt(replicas, () => "the pageserver has other WAL before this replica's, so the database is corrupt");
+    return doubt(
+      replicas,
+      () => "the pageserver has appended this replica's WAL to WAL of another history, so the database is corrupt",
+    );
   const replaced =
     baseline.replacedBytes === undefined
       ? undefined
-      : 'a compute has begun another history of WAL on it, which lacks the last commits of the previous history';
+      : 'a compute has begun another history of WAL on it, and that history lacks the last commits of the previous history';
   const single = doubt(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),

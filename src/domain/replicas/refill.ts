@@ -141,7 +141,7 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
     const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
     return (
-      `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. The ` +
+      `Safekeeper ${hollow.id}: ${hollow.message}. The replica has no vote, because it lacks the timeline's configuration. The ` +
       `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }

@@ -99,7 +99,7 @@ function judge(
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
       if (disk?.kind === 'Missing' && disk.differs) {
-        const doubt = disk.isUploaded === true ? ', so its copy in remote storage may be damaged, too' : '';
+        const doubt = disk.isUploaded === true ? ', so the uploaded copy in remote storage may be damaged, too' : '';
         return {
           id,
           state: 'Damaged',
@@ -110,7 +110,7 @@ function judge(
       if (disk?.kind === 'Missing') {
         const which = disk.segments.length === 0 ? '' : `: ${list(disk.segments)}`;
         const where = disk.isOffloaded
-          ? 'the end of its WAL is offloaded, and it cannot read that from remote storage'
+          ? 'the end of its WAL is offloaded, and the safekeeper cannot read that WAL from remote storage'
           : 'WAL files are missing or cut short on its disk';
         return { id, state: 'Damaged', status, message: `${where}${which}` };
       }
@@ -142,7 +142,7 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
 function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): string | undefined {
   const horizon = peers.find((peer) => peer.peerHorizonLsn > status.flushLsn);
   if (horizon !== undefined) {
-    return `its WAL ends at ${formatLsn(status.flushLsn)}, though ${horizon === status ? 'its safekeeper' : 'a peer'} knows that it had reached ${formatLsn(horizon.peerHorizonLsn)}`;
+    return `its WAL ends at ${formatLsn(status.flushLsn)}, though ${horizon === status ? 'its safekeeper' : 'a peer'} knows that this replica had WAL up to ${formatLsn(horizon.peerHorizonLsn)}`;
   }
   if (status.flushLsn === INVALID_LSN && peers.some((peer) => peer.flushLsn !== INVALID_LSN)) {
     return 'it has no WAL at all, though its peers have some';

@@ -20,11 +20,11 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     if (refill !== undefined) return refill;
     const remainingMs = probationMs(input, members, replicas, hollow);
     if (remainingMs > 0 && remainingMs < Infinity) {
-      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It may have caught up with the others, and is checked again when the grace period ends.`;
+      const message = `Safekeeper ${hollow.id}: ${hollow.message}. The replica may have caught up with the others, and is checked again when the grace period ends.`;
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `No compute is refilling the replica. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that it cannot vote with incomplete WAL`
+      ? `No compute is refilling the replica. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that the replica cannot vote with incomplete WAL`
       : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),

@@ -167,7 +167,7 @@ function whatIsUnknown(entry: RescueEntry) {
   const mayLack = wasAtRest !== true || walLostBytes > 0;
   return [
     wasAtRest === true
-      ? 'whether there were commits in the last moments before the loss, although the timeline was idle when the operator last read it, and the pageserver has seen no commit since'
+      ? 'whether there were commits in the last moments before the loss (the timeline was idle when the operator last read it, and the pageserver has seen no commit since then)'
       : 'whether the lost disks had later commits, which are lost unless a compute still has them',
     mayLack &&
       survivor !== undefined &&
@@ -179,19 +179,19 @@ function whatIsUnknown(entry: RescueEntry) {
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
     mayLack &&
       entry.skipsRemoteWal === true &&
-      'whether remote storage has later commits: the rescue does not read it, because WAL of another history may be there; to keep those files, copy them before new WAL overwrites them',
+      'whether remote storage has later commits: the rescue does not read that storage, because WAL of another history may be there; to keep its WAL files, copy them before new WAL overwrites them',
     readsRemoteWal(entry) &&
       parseLsn(entry.committedLsn) === INVALID_LSN &&
-      "whether remote storage has later commits that the rescue cannot use, because the operator knows nothing of this timeline's past; to keep those files, copy them before new WAL overwrites them",
+      "whether remote storage has later commits that the rescue cannot use, because the operator knows nothing of this timeline's past; to keep the remote WAL files, copy them before new WAL overwrites them",
     hasRemoteWalAfterSource(entry) &&
-      'whether the WAL in remote storage continues that of the remaining replica: if not, the commits that only remote storage has are lost',
+      'whether the WAL in remote storage continues the WAL of the remaining replica: if not, the commits that only remote storage has are lost',
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
     mayBeJoined(entry) &&
-      "whether the pageserver has the replaced commits after all, and has joined the new compute's WAL to them, which corrupts the database: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
+      "whether the pageserver still has the commits that a compute has replaced, and has appended that compute's WAL to them; the database would then be corrupt: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
     entry.refusesUnseenCompute === true &&
-      'whether a compute that the operator has not seen has started on the outdated replicas: it cannot continue, and its commits are lost',
+      'whether a compute has started on the outdated replicas without the operator noticing: such a compute cannot continue, and its commits are lost',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
       'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',
@@ -208,7 +208,7 @@ function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: Re
     return 'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods';
   return (
     parseLsn(committedLsn) === INVALID_LSN &&
-    'whether old replicas in quarantine/ have later commits: the rescue leaves them unused, because the operator knows no commit to compare them with'
+    'whether old replicas in quarantine/ have later commits: the rescue leaves those replicas unused, because the operator knows no commit to compare them with'
   );
 }
 

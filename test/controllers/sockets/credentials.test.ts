@@ -155,7 +155,9 @@ test('authorities, client certificate and server name are used, and certificates
     await world.untilCluster(part, (skc) => reasonsOf(skc) === INVALID && skc.status?.message?.includes(part) === true);
   await message('spec.tls.caConfigMapRef: key ca.crt of ConfigMap authorities holds no CA certificates in PEM');
   await trust(pem('authority.crt'));
-  await message('spec.tls.clientCertSecretRef: key tls.key of Secret client holds no private key in PEM that fits');
+  await message(
+    'spec.tls.clientCertSecretRef: key tls.key of Secret client holds no usable private key. Either the key is not in PEM',
+  );
   await putSecret(world, 'client', {
     'tls.crt': pem('safekeeper-renewed.crt'),
     'tls.key': pem('safekeeper-renewed.key'),

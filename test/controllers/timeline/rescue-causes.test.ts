@@ -40,7 +40,7 @@ const upgrade = (observed: Observed) =>
 test.each([
   ['Restart its pod', reopen, 'DeletePod'],
   ['Stop the safekeeper', moveAway, 'Quarantine'],
-  ['Upgrade them', upgrade, 'Check'],
+  ['Upgrade the safekeepers', upgrade, 'Check'],
 ])('a rescue advises "%s" only if the safekeeper would return', (words, describe, kind) => {
   const allowed = describe(observedWith(NO_RESTORE));
   expect([allowed.problem, allowed.action?.kind]).toEqual([expect.stringContaining(words), kind]);

@@ -58,11 +58,11 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
   const hasIt = (log: Log | undefined) => log !== undefined && commonLength(log, left) >= left.end;
   const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
   return (
-    (/survivor's last segment|does not read it|the rescue cannot use/.test(unknown) &&
+    (/survivor's last segment|does not read that storage|the rescue cannot use/.test(unknown) &&
       hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
     (unknown.includes('partial segments') && world.neon.bucket?.partialsOf(timeline).some(({ log }) => hasIt(log))) ||
     (unknown.includes('quarantine/') && timeline.hasEverForked && isInQuarantine) ||
-    (/quarantine\/[^,]*leaves them unused/.test(unknown) && isInQuarantine)
+    (/quarantine\/[^,]*leaves those replicas unused/.test(unknown) && isInQuarantine)
   );
 }
 

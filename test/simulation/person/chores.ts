@@ -87,7 +87,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   restarts: {
-    words: /[Rr]estart (safekeeper \d+\.|it, and run rescue)/,
+    words: /[Rr]estart (safekeeper \d+\.|the safekeeper, and run rescue)/,
     ...forEach((world, each) => world.restart(each)),
   },
   'moves the directory away': {
@@ -145,7 +145,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'names a third member': {
-    words: /only ever had these two, name a third/,
+    words: /only ever had these two members, name a third/,
     applies: (_world, { timeline }) => timeline?.members.length === 2,
     async perform(world, { timeline }) {
       const third = world.inService.find(({ id }) => !timeline!.members.includes(id))!;
@@ -235,7 +235,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: addNode,
   },
   'names the pageserver': {
-    words: /Put its host in place of PAGESERVER/,
+    words: /Put the pageserver's host in place of PAGESERVER/,
     applies: ({ pageserver }) => pageserver !== undefined,
     perform: ({ resources }) => resources.edit({ pageservers: { urls: [PAGESERVER_URL] } }),
   },
@@ -254,7 +254,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'upgrades Neon': {
-    words: /Upgrade them/,
+    words: /Upgrade the safekeepers/,
     async perform(world) {
       world.neon.options = { ...world.neon.options, oldSafekeepers: false };
       await restartAll(world);

@@ -42,7 +42,7 @@ test('a plan warns of joined histories only if it keeps a replacing history that
 
 test('a plan that skips remote storage says so, and promises nothing from there', () => {
   const { Unknown, ...promises } = told({ skipsRemoteWal: true, walLostBytes: 1 });
-  expect(Unknown).toMatch(/remote storage .* does not read it/);
+  expect(Unknown).toMatch(/remote storage .* does not read that storage/);
   expect(Object.values(promises).join()).not.toContain('remote');
   expect(told({ walLostBytes: 1 })['Goes on']).toContain('remote storage');
 });
@@ -98,7 +98,7 @@ test('a plan warns that its restarts pause other timelines while a safekeeper is
 });
 
 test('a plan warns that remote WAL may not continue the replica which is read first', () => {
-  expect(told({ source: 1, remoteLsn: '0/200' })['Unknown']).toContain('continues that of the remaining replica');
+  expect(told({ source: 1, remoteLsn: '0/200' })['Unknown']).toContain('continues the WAL of the remaining replica');
   for (const other of [{ source: 1 }, { remoteLsn: '0/200' }])
     expect(told(other)['Unknown']).not.toContain('continues');
 });

@@ -191,7 +191,7 @@ function parse(
       if (reference === undefined) throw new Failure('CredentialsInvalid', `the ${slot} cannot be used`);
       throw new CredentialError(
         reference,
-        `key ${reference.key} of ${objectNameOf(reference)} holds ${what}: replace it`,
+        `key ${reference.key} of ${objectNameOf(reference)} holds ${what}. Replace the faulty value`,
       );
     }
   };
@@ -212,7 +212,7 @@ function parse(
         : {
             clientCertificate: attempt(
               'key',
-              'no private key in PEM that fits the client certificate, or a certificate in that Secret is incomplete',
+              'no usable private key. Either the key is not in PEM, or it does not match the client certificate, or a certificate in that Secret is incomplete',
               () => parseKeyPair({ cert: [cert], key: [key] }),
             ),
           }),

@@ -102,7 +102,7 @@ export class ShardDirectory {
     const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
     const gone = shards.find(({ isGone }) => isGone);
-    const newer = `the current attachment of the timeline's tenant. It was last seen on ${gone?.client.url}, with attachment generation ${gone?.generation}. If the tenant was deleted and created again, restart the operator`;
+    const newer = `the current attachment of the timeline's tenant. The tenant was last seen on ${gone?.client.url}, with attachment generation ${gone?.generation}. If the tenant was deleted and created again, restart the operator`;
     const inactive = gone === undefined ? "the timeline's tenant in the state Active" : newer;
     const what = this.lacks(tenant)
       ? 'its tenant'

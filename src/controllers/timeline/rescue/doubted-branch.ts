@@ -110,7 +110,7 @@ const DOUBTS: Record<BranchDoubt, string> = {
     "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but the operator could not verify that this is the same WAL that was lost.",
   Shards:
     "branches off a retired timeline, at an LSN where the tenant's shards may have read different WAL. If they have, a compute on the branch reads a mix of rows from two histories.",
-  Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has changed from one to the other since that branch was created, a compute on the branch reads a mix of rows from both.',
+  Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has switched from one history to the other since that branch was created, a compute on the branch reads a mix of rows from both.',
 };
 
 function askAbout(subject: string, id: string, doubt: BranchDoubt): Outcome {

@@ -35,7 +35,7 @@ export async function voidOldHorizons(
       signal.throwIfAborted();
       log.warn(
         { ...correlation(observed), problem: describeError(error) },
-        "Cannot mark a replica's peer_horizon_lsn as invalid. It points into WAL that the rescue has given up",
+        "Cannot mark a replica's peer_horizon_lsn as invalid. That LSN points into WAL that the rescue has given up",
       );
     }
   }

@@ -29,7 +29,7 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
   if (refusal === 'HistoriesJoined')
-    return 'The pageserver has joined two histories of WAL, so start no compute on this timeline. Keep it, because its branches use its earlier data.';
+    return 'The pageserver has joined two histories of WAL, so start no compute on this timeline. Keep the timeline, because its branches use its data from before the join.';
   const why =
     refusal === undefined ? 'Its rescue could not be finished' : `The timeline cannot go on under its id (${refusal})`;
   return `${why}. Its data stays on the pageserver, and its branches can still use that data.`;
@@ -87,7 +87,7 @@ function describePhase(rescue: Rescue): string {
     case 'Copying':
       return `copies ${nameAll('safekeeper', [rescue.survivor])}`;
     case 'Probing':
-      return 'looks for later WAL in remote storage';
+      return 'looks for more WAL in remote storage';
     case 'Replaying':
       return `gives the pageserver the WAL in remote storage, up to ${formatLsn(rescue.remoteLsn)}`;
     case 'Seeding':
