@@ -8,9 +8,10 @@ import { finish, requireQuorum, seededOf } from './take-over.ts';
 import { save } from './transitions.ts';
 
 /**
- * Writes one WAL record that changes no data to the seeds, as a compute would after its election. Postgres can start only if the pageserver
- * knows where the last WAL record begins, and a pageserver forgets that in a crash. Once it has read the new record, it knows where the
- * last record begins again. Each attempt writes the same bytes, and only to seeds that have no other WAL.
+ * The step of the phase `Appending`: writes one WAL record that changes no data to the seeds, as a compute would after its election.
+ * Postgres can start only if the pageserver knows where the last WAL record begins, and a pageserver forgets that LSN in a crash. The
+ * pageserver knows it again once it has read the rescue's record. Each attempt writes the same bytes, and only to seeds that have no other
+ * WAL.
  */
 export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;

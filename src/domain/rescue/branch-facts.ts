@@ -41,7 +41,10 @@ export function withCut(facts: BranchFacts, lsn: Lsn): BranchFacts {
   return { ...facts, cutLsn: minLsn(facts.cutLsn ?? lsn, lsn) };
 }
 
-/** Adds branches to the lost ones. `cause` is the id of the rescue that gave up their WAL. A branch that is already listed keeps its id. */
+/**
+ * Adds branches to `lost`. `cause` is the id of the rescue that gave up the WAL at their branch points. A branch that is already in `lost`
+ * keeps its earlier cause.
+ */
 export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id)).slice(0, LOST_BRANCHES_MAX - facts.lost.size);
   return added.length === 0
@@ -50,8 +53,8 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
 }
 
 /**
- * Removes deleted branches from the lost ones. A list that has reached its maximum length is not shortened, because it
- * then means that all branches are lost, also those that it does not name.
+ * Removes deleted branches from `lost`, unless that list is full. A full list means that all branches are lost, also those that it does not
+ * name, and a shorter list would no longer say so.
  */
 export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) => boolean): BranchFacts {
   if (facts.lost.size >= LOST_BRANCHES_MAX) return facts;
@@ -65,7 +68,8 @@ export function doubtAt(wallTimeMs: number): string {
 
 /**
  * Marks branches as in doubt, which means that a person has to decide whether they are lost. `doubt` is the id that the decision has to
- * quote, and replaces any earlier id. If too many branches would then be in doubt, the given ones are stored as lost instead.
+ * quote. A branch that is already in doubt gets this id in place of its earlier one. If too many branches would then be in doubt, the
+ * branches in `ids` are stored as lost instead.
  */
 export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id));
@@ -83,8 +87,8 @@ export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts
 }
 
 /**
- * The id of the rescue that gave up this direct branch's starting point, if any. If the list of lost branches is full,
- * every branch counts as lost.
+ * The id of the rescue that gave up the WAL at which `branch` begins; undefined if the branch is not lost. The facts must be those of the
+ * branch's parent. If the list of lost branches is full, every branch counts as lost.
  */
 export function causeOfLoss({ lost }: BranchFacts, branch: TimelineId): string | undefined {
   return lost.get(branch) ?? (lost.size >= LOST_BRANCHES_MAX ? NO_RESCUE : undefined);
@@ -103,11 +107,13 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The LSN at which a replica's log diverges from the baseline, if the pageserver may have read that log without the operator noticing. The
- * pageserver may have read the log in either of two cases:
- * - The pageserver's position lies between the log's commit position and the log's end.
- * - The pageserver is ahead of the log, but the log may have been longer before its disk was rolled back. This case requires that the log's
- *   term is later than the baseline's, and that the pageserver has restarted since the baseline was read.
+ * The LSN at which a replica's WAL (its *log*) diverges from the baseline `known`, if the pageserver may have read the diverging WAL
+ * without the operator noticing. `ingestedLsn` is the pageserver's position, and `startedMs` the wall time at which the pageserver started.
+ *
+ * Say that a log diverges at 0/300, and the pageserver is at 0/400. The result is 0/300 in either of two cases:
+ * - The log's commit position is at or before 0/400, and the log reaches 0/400. A pageserver that follows the log could stand there.
+ * - The log ends before 0/400, but may have been longer before its disk was rolled back. This case requires that the log's last term is
+ *   higher than the baseline's, and that the pageserver has restarted since the operator last confirmed the baseline (`readAtMs`).
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -123,10 +129,12 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN at which a compute that was elected on outdated disks may have begun to overwrite commits. The earlier baseline, `before`, says
- * that WAL was committed up to `owedLsn`. If the new baseline, `after`, has new terms that begin below `owedLsn`, the result is the start
- * of the first of them. Undefined unless the pageserver has restarted since `before` was read, because only a restarted pageserver would
- * accept the new WAL in place of the old.
+ * The LSN at which a compute may have begun to overwrite commits, because it was elected on outdated disks. Say that the previous baseline,
+ * `before`, knows of commits up to 0/400 (`owedLsn`). The current baseline, `after`, has a new term that begins at 0/300. The result is
+ * then 0/300. If there are several such terms, the first counts.
+ *
+ * Undefined unless the pageserver has restarted (`startedMs`) since `before` was read. Only a restarted pageserver would accept other WAL
+ * in place of those commits.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;
@@ -137,7 +145,7 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 /**
  * The baseline extended to the furthest branch point, if no member's WAL reaches that point; otherwise undefined. A branch can only begin
  * at committed WAL, so the members have then lost commits. If the operator has never seen those commits, the branch point is the only sign
- * of the loss. The caller must list the branches before it reads the members.
+ * of the loss. `branches` must have been listed before `members` were read, or a branch that was created in between would look like a loss.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,

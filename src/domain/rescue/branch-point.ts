@@ -10,13 +10,17 @@ import type { Rescue } from './rescue.ts';
 type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
 
 /**
- * The LSN at which a database goes on in a new branch if its timeline cannot be rescued. It is the lowest position of any shard, or the
- * end of the older history if the pageserver has joined two. It is earlier still if the shards may have read different WAL before that
- * LSN. They may have if they are at different positions, and:
- * - the timeline has two histories, and the slowest shard is not known to follow either. The branch then begins where they diverge.
- * - one history has replaced another, and the slowest shard has not passed the old one's end, so that a shard may still have the old one.
- * - a shard that was ahead of the seeds has not followed the compute on the seeds. The branch then begins where the seeds do.
- * - a compute could have started on outdated replicas. The branch then begins at the last LSN at which the shards are known to agree.
+ * The LSN at which a new branch should begin if the timeline cannot be rescued. Normally that is the position of the slowest shard. If the
+ * pageserver has joined two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the first history.
+ *
+ * Shards at different positions may have read different WAL even before that LSN. So for such shards, the branch begins at the lowest LSN
+ * that any of these cases gives:
+ * - The timeline has two histories, and it is unknown which of them the pageserver has: the LSN at which they diverge.
+ * - One history has replaced another, and the slowest shard has not passed the end of the replaced history, so that a shard may still have
+ *   that history: the LSN at which they diverge.
+ * - The rescue is in `Resuming`, and the slowest shard has not passed the position that the furthest shard had when the rescue was planned.
+ *   So it is not proven that all shards follow the compute that writes to the seeds: the LSN at which the seeds begin.
+ * - A compute could have started on outdated replicas: the last LSN at which the shards are known to agree.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,
@@ -26,7 +30,7 @@ export function branchPointOf(
   const soundLsn = minLsn(lowestLsn, baseline?.joinedLsn ?? lowestLsn);
   if (lowestLsn === highestLsn) return soundLsn;
   const span = baseline?.replacedSpan;
-  // The span has only the first replacement. `replacedEndLsn` also covers later ones.
+  // If WAL was replaced several times, `replacedSpan` describes only the first time. `replacedEndLsn` covers the other times too.
   const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
   const bounds = [
@@ -47,8 +51,9 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The existing branches of a retired timeline that may mix two histories. They begin after the last LSN at which its shards are known to
- * agree, or after `joinedLsn`. The advised branch is left out, because a person has just chosen its LSN.
+ * The existing branches of a retired timeline that may mix two histories. Such a branch begins after the last LSN at which the tenant's
+ * shards are known to agree, or after `joinedLsn`. The branch that the status has advised a person to create (`advisedBranchOf`) is left
+ * out, because that person has just chosen its LSN.
  */
 export function branchesBetweenShards(
   timeline: TenantTimelineId,

@@ -45,9 +45,10 @@ export interface Ancestry {
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Says why a branch cannot go on; undefined if the ancestors have all WAL that the branch needs.
+ * Says why a branch cannot go on; undefined if the ancestors have all WAL that the branch needs. `links` leads from the branch up through
+ * its ancestors.
  *
- * `storedWith` is set if the branch is already stored as lost. It is the id of the ancestor's rescue that caused the loss. The branch then
+ * `storedWith` is set if the branch is already stored as lost, and is the id of the ancestor's rescue that caused the loss. The branch then
  * stays lost, even after the ancestor's SafekeeperTimeline is deleted, unless that rescue no longer lists the branch as lost.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {

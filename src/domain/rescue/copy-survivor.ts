@@ -30,9 +30,13 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The furthest branch point in WAL that the survivor has but does not know to be committed, and that the pageserver has not uploaded. A
- * safekeeper may forget its latest commit position in a restart, and the pageserver reads only committed WAL. So the branch would wait for
- * its WAL for ever, now or after a crash of the pageserver, unless a compute or the rescue raises the survivor's commit position again.
+ * The branch point up to which the rescue has to raise the survivor's commit position; undefined if there is none. If several qualify, the
+ * result is the furthest.
+ *
+ * Say that the survivor has WAL up to 0/500, and a branch begins at 0/400, after the pageserver's last upload. A safekeeper may forget its
+ * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL. So the
+ * branch would wait for ever for the WAL up to 0/400, now or after the pageserver's next crash, unless a compute or the rescue raises the
+ * survivor's commit position again.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -94,9 +98,9 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a replica that has another history than the witnesses, and whose WAL would win an election against theirs. For now the replica
- * cannot take part in their elections, because it has a higher membership generation. But `planRecovery` would raise the witnesses to that
- * generation, and the replica could then take part.
+ * Removes a *rival*: a replica that has another history than the witnesses, and whose WAL would win an election against theirs. This
+ * function handles only a rival with a higher membership generation than a witness. For now, that generation keeps the rival out of the
+ * witnesses' elections. But `planRecovery` would raise the witnesses to the same generation, and the rival could then win.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -107,9 +111,9 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Asks a person to move away a replica whose history the rescue has given up. Needed only where the operator cannot restart the pod with
- * `restore`, so that a person runs `restore` by hand. Run that way, `restore` does not know of the rescue, and refuses to repair anything
- * while a peer still has the history that was given up.
+ * Asks a person to move away a replica whose history the rescue has given up. This is needed only if the operator cannot restart the pod
+ * with `restore`, so that a person has to run `restore` by hand. A `restore` that is run by hand does not know of the rescue, and refuses
+ * to repair anything while a peer still has the history that was given up.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;

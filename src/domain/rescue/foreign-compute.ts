@@ -19,8 +19,9 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   /** Time in ms for which the pageserver's position has been the same. */
   readonly positionUnmovedMs: number;
   /**
-   * The latest term of two conflicting histories, or the term of a compute that the last rescue has refused. That term's compute is assumed
-   * to have started on outdated replicas, until {@link isAccepted} shows otherwise.
+   * The term of a compute that is assumed to have started on outdated replicas, until {@link isAccepted} shows otherwise. If two histories
+   * conflict, this is the highest term in either of them. Otherwise it is the term of the compute that the last rescue has refused to take
+   * over, if any.
    */
   readonly doubtedTerm?: Term | undefined;
 }
@@ -32,16 +33,17 @@ export const REFILL_STALL_MS = 5_000;
  * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of five signs reveals
  * such a compute:
  * - The compute's WAL contradicts the baseline.
- * - The compute is connected to a disk from before the last rescue, whose WAL differs from the pageserver's.
+ * - The compute is connected to a replica from before the last rescue, and that replica's WAL differs from the pageserver's.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
- * - The compute's term history shows that it was elected without known commits, by replicas that have been lost since.
+ * - The compute's term history shows that its voters lacked commits of the baseline. Those voters have been lost since.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // If a compute has replaced known WAL, the baseline already describes the new history. Logs that continue that baseline do not count as
-  // contradicting it, even if they reuse a term number of the replaced history.
+  // If a compute has replaced known WAL, the baseline already describes that compute's history. `followed` has the logs (the replicas' WAL)
+  // that continue this baseline. Their terms never count as foreign in `contradicts`, even if the replaced history has used the same term
+  // numbers.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
@@ -49,8 +51,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // After the pageserver has returned to the replaced history, yet another compute may start on the disks with that history, and write past
-  // the pageserver's position. Positions do not reveal that compute, so look for WAL that differs from the pageserver's.
+  // If the pageserver has returned to the replaced history, the foreign compute is normally the one that had replaced it. But a further
+  // compute may have started on the disks with the replaced history, and written past the pageserver's position. LSNs do not reveal that
+  // further compute, so look for WAL that differs from the pageserver's.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -70,8 +73,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Whether a compute is connected to a replica from before the seeds of the last rescue, and has another history there. Terms cannot tell:
- * the compute from before that rescue may return with its old disk, and a new compute may have got the same term.
+ * Whether a compute streams to a replica from before the seeds of the last rescue, and that replica's WAL differs from the pageserver's.
+ * The WAL has to be compared, because terms do not reveal such a compute. The compute from before that rescue may return together with its
+ * old disk, and another compute may have got the same term on the seeds.
  */
 function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined || !differsFromPageserver(log)) return false;
@@ -79,8 +83,12 @@ function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
 }
 
 /**
- * The term of a compute whose election lacked commits of the baseline, and whose WAL no replica has. A running compute writes its term
- * history to every replica that it reaches, even to an empty one. The first term is ignored: it marks where the timeline's WAL begins.
+ * The term of a compute that was elected by outdated replicas which have been lost since. A running compute writes its term history to
+ * every replica that it reaches, even to an empty one, so the election still shows there.
+ *
+ * Say that the baseline has commits up to 0/400 in term 5. A replica's term history says that term 6 began at 0/300, and no replica's WAL
+ * reaches 0/300. Then the voters of term 6 lacked commits, and are gone. The first entry of a term history is ignored, because it only
+ * marks where the timeline's WAL begins.
  */
 function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined {
   if (baseline === undefined) return undefined;
@@ -91,16 +99,17 @@ function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined 
 }
 
 /**
- * How many bytes the compute of `foreignTerm` has committed at least. The number grows while that compute
- * runs, so it is shown in a rescue's plan, but is no part of the plan's id.
+ * How many bytes of WAL the compute of `foreignTerm` is known to have committed. A rescue's plan shows the number, but leaves it out of the
+ * plan's id, because the number grows while that compute runs.
  */
 export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Term | undefined): bigint {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === foreignTerm);
   const bytesOf = (log: ReplicaStatus) => {
     const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
     const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
-    // A compute gets a new term after each fence, so it may have begun to write before `foreignTerm`. Only the baseline can show at which
-    // LSN it began.
+    // Count from the LSN at which the log diverges from the baseline (`sharedLsn`), if that LSN is known. Otherwise count from the start of
+    // `foreignTerm`, which may give too few bytes: a compute gets a new term after each fence, so the same compute may already have written
+    // in earlier terms.
     const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
     return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
   };
@@ -108,16 +117,20 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
 }
 
 /**
- * Like {@link foreignTermOf}, but also for a compute that the replicas no longer reveal. Its WAL may have grown past the pageserver's
- * position, or its replicas may have been lost too, while the compute keeps running. `planned` is the term in the earlier plan. A term
- * that the replicas reveal wins even if it is lower, because terms start over on empty disks.
+ * Like {@link foreignTermOf}, but also remembers a foreign compute after its signs have vanished. The signs can vanish while the compute
+ * keeps running: its WAL may grow past the pageserver's position, or its replicas may be lost too. `planned` is the `foreignTerm` of the
+ * previous plan. A term that the replicas reveal now takes precedence over the remembered term even if it is lower, because terms start
+ * over on empty disks.
  */
 export function knownForeignTerm(input: Evidence, planned: Term | undefined): Term | undefined {
   const stored = planned ?? input.doubtedTerm;
   return foreignTermOf(input) ?? (stored === undefined || isAccepted(input, stored) ? undefined : stored);
 }
 
-/** Whether a replica shows that the term's WAL goes on: the pageserver has read it, or it belongs to the history that is kept. */
+/**
+ * Whether a replica shows that the compute of `term` is not foreign after all. That is the case if the pageserver has read WAL of that
+ * term. For `doubtedTerm` it is also enough that the term belongs to the history that the rescue keeps.
+ */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);
   if (logs.some((log) => log.lastLogTerm === term && (hasFed(log, ingested) || isComputeProven(log)))) return true;
@@ -132,8 +145,9 @@ function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, ter
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  // A difference after the baseline's end counts only if the log contains the baseline's whole history. An older log may end in uncommitted
-  // WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new compute.
+  // A difference after the baseline's end counts only if the log contains the baseline's whole history. A log with only a part of that
+  // history may end in uncommitted WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new
+  // compute.
   const isAfter =
     baseline !== undefined &&
     relate(baseline, log).kind === 'Extension' &&
@@ -142,8 +156,9 @@ function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
 }
 
 /**
- * Whether the pageserver has the replica's very last commit, and that commit is from the term of the connected compute. An earlier commit
- * would prove nothing, because a second compute with the same term may have appended its own WAL.
+ * Whether the connected compute is proven to have the pageserver's history. The proof is that the pageserver has the replica's very last
+ * commit, and that this commit is from the compute's term. An earlier commit would prove nothing, because a second compute with the same
+ * term may have appended its own WAL after that commit.
  */
 function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }: ReplicaStatus): boolean {
   const elected = termHistory?.at(-1);
@@ -152,7 +167,8 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
-  // A lagging replica looks the same if its compute's machine has died, because the connection then stays open for minutes.
+  // A replica that merely lags can look as if a foreign compute had sent it all its WAL. That happens if the machine of a healthy compute
+  // has died, because the connection then stays open for minutes. So rule out a compute that is proven to be healthy.
   if (isComputeProven(log)) return false;
   const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;

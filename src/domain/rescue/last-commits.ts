@@ -14,8 +14,8 @@ export interface Rest {
 
 export interface Watch {
   /**
-   * The last time that the operator read the replicas and found the timeline idle. Only a read by this operator process counts, because a
-   * time from an earlier process would not prove that any operator has watched the timeline since.
+   * The last time that the operator read the replicas and found the timeline idle. Only a read by the running operator process counts.
+   * After a read by a previous process, there may have been a time in which no operator watched the timeline.
    */
   readonly lastRead: Rest | undefined;
   /** How long the operator takes to read every timeline once, in ms. */

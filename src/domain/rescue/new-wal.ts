@@ -35,13 +35,15 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Makes a plain seed again out of one that an earlier rescue has left, if a compute was elected on it but wrote nothing. No seed is
- * created beside an elected one, so a minority of such seeds would never become a majority.
+ * Takes an election out of a seed's term history, so that the replica counts as an unused seed again. This is for seeds that an earlier
+ * rescue has left on a minority of the members, if a compute was elected on them but wrote nothing. No further seed is created while a
+ * member has a seed with an election. So without this step, the seeds would never become a majority.
  */
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
   const [first] = elected;
-  // A term that begins after the seed is that of a running compute, which still has WAL to send.
+  // A seed is not left over if a term in its term history begins after the seed's LSN. Such a term belongs to a running compute, which
+  // still has WAL to send.
   const areLeftOver = elected.every(
     ({ status }) =>
       !hasWal(status) && status.termHistory?.every((each) => each.lsn === lsn && each.term <= term) === true,
@@ -52,10 +54,11 @@ function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): R
 }
 
 /**
- * Abandons the rescue instead of asking a person to move a replica away, if enough disks have returned intact for an ordinary recovery.
- * Those disks must have all WAL that the rescue would keep, including the WAL that it has found in remote storage. The rescue is not
- * abandoned if it can no longer be cancelled. Nor is it once it has excluded a member, because only a seed can be created over that
- * member's tombstone.
+ * Abandons the rescue instead of asking a person to move a replica away, if enough disks have returned intact for an ordinary recovery. One
+ * of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage. The rescue
+ * goes on all the same in two cases:
+ * - It can no longer be cancelled.
+ * - It has excluded a member. Only a seed can be created over that member's tombstone, so an ordinary recovery would fail there.
  */
 export function yieldToQuorum({ input, rescue, present, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'MoveAway' || !mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return step;
@@ -106,7 +109,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     each.status.lastLogTerm !== foreignTerm &&
     (each.status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) || !isBetter(each)) &&
     mayBeRead(each.status, position);
-  // Damage may stop the pageserver. So read a damaged replica last, and only if the pageserver has already read all its commits.
+  // The pageserver may get stuck at a damaged record, so a damaged replica is read last. `feedsFirst` accepts such a replica only if the
+  // pageserver has already reached both `keepLsn` and that replica's commit position.
   const mayStopPageserver = ({ id, status }: Holder) =>
     input.replicas.some((each) => each.id === id && each.state === 'Damaged') &&
     position.lowestLsn < maxLsn(status.commitLsn, keepLsn);
@@ -152,8 +156,8 @@ function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean 
 }
 
 /**
- * Refuses instead of restarting a pod whose `restore` would not create the seed, because a peer has later WAL. `followNewWal` has already
- * let the pageserver read all such WAL that it can.
+ * Turns a pod's restart into a refusal if `restore` would not create the seed anyway, because a peer has WAL after the seed. That WAL
+ * cannot be saved first: `followNewWal` runs before this function, and has already let the pageserver read every replica that it can read.
  */
 export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'Restart' || step.seed === undefined) return step;

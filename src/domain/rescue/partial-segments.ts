@@ -26,8 +26,8 @@ export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | 
   const { terms, term, endLsn, rescue } = baseline;
   const ofRescue = rescue !== undefined && terms.length === 0 ? term : INITIAL_TERM;
   if (log.term < (terms.findLast(({ lsn }) => lsn <= seed.lsn)?.term ?? ofRescue)) return false;
-  // If the segment's term is later than the baseline's, the segment must reach the baseline's end, because a new term begins after all
-  // earlier commits. If the segment's term is earlier, the segment must have no commits after the LSN at which the next term began.
+  // If the segment's term is higher than the baseline's, the segment must reach the baseline's end, because a new term begins after all
+  // earlier commits. Otherwise the segment must have no commits after the LSN at which the next term in the baseline began.
   if (log.term > term) return log.flushLsn >= endLsn;
   const next = terms.find((each) => each.term > log.term);
   return next === undefined || minLsn(log.commitLsn, log.flushLsn) <= next.lsn;

@@ -14,9 +14,9 @@ import type { Holder } from '../history/windows.ts';
 
 /**
  * The order in which members get seeds. The order matters because any majority of replicas can elect a waiting compute.
- * 1. Members that still have an old replica. That replica would form a majority with a seed on another member.
- * 2. Sealed members, beginning with the member whose replica in quarantine has the most WAL. `restore` can then put that replica back while
- *    no other member can vote.
+ * 1. Members that still have a replica from before the loss. That replica would form a majority with a seed on another member.
+ * 2. Sealed members with a replica in quarantine, beginning with the replica that has the most WAL. `restore` can then put that replica
+ *    back while no other member can vote.
  * 3. Members whose pod may have a replica in quarantine without reporting it.
  */
 export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[] {
@@ -49,7 +49,7 @@ export function nextPlanting(scene: Scene, order: readonly Present[]): RescueSte
 
 /**
  * Lists the members that still lack a seed, but only if the order in which they get their seeds does not matter. That is the case if none
- * of them has a replica, and none may have WAL in quarantine that lies after the seed.
+ * of them has a replica, and none can have a replica in quarantine that reaches past the seed's LSN.
  */
 export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly SafekeeperId[] } {
   const { input, rescue, present } = scene;
@@ -95,7 +95,7 @@ export function plant(scene: Scene, member: Present | undefined): RescueStep | u
   if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
   if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
   if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
-  // Try to create the seed despite the seal. Only that attempt shows whether a person has lifted the seal.
+  // If the member is sealed, try to create the seed all the same. Only that attempt shows whether a person has removed the seal.
   return status === undefined ? { kind: 'Create', id, seed, isExcluded } : remove(scene, { id, status });
 }
 

@@ -3,8 +3,8 @@ import type { Baseline } from '../history/baseline.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
-// Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in docs/internals/rescue.md). Such WAL
-// may be identical to the pageserver's up to the pageserver's position, so a comparison with the pageserver would not detect it.
+// Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in docs/internals/rescue.md).
+// Comparing that WAL with the pageserver's would not be enough, because the two histories may diverge only after the pageserver's position.
 
 /** Whether remote storage may still have segments of a history that was replaced or given up. */
 export function mayStorageDiffer(baseline: Baseline | undefined): boolean {
@@ -53,9 +53,9 @@ interface Leaving {
 }
 
 /**
- * The last LSN of the WAL that the rescue gives up, but that stays in remote storage; 0 if there is no such WAL. This WAL either comes from
- * a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The baseline alone would not show this
- * WAL, which may lie after the baseline's end.
+ * The last LSN of the WAL that stays in remote storage although the rescue gives it up; 0 if there is no such WAL. This WAL either comes
+ * from a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The result goes into the baseline's
+ * `replacedEndLsn`, so that later rescues do not use this WAL. The baseline's own end would not do, because this WAL may lie after it.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;

@@ -44,7 +44,7 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    * that the record ends after the end of the relay's WAL.
    */
   readonly isNextRecordCut?: boolean | undefined;
-  /** The members whose pod the rescue would restart to run `restore`, but which would not come back after that restart. */
+  /** The members with `restore` whose pod would not come back if the rescue restarted it. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
   /** The members whose `restore` container can list the files in remote storage, and so can find partial segments. */
   readonly readers?: ReadonlyMap<SafekeeperId, StorageReader> | undefined;
@@ -56,13 +56,13 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    */
   readonly uninspected?: readonly SafekeeperId[] | undefined;
   /**
-   * Whether a member runs a Neon so old that, after an exclusion, it cannot create the timeline again until it is
-   * restarted.
+   * Whether a member runs an old Neon in which a tombstone lasts until the safekeeper restarts. After an exclusion, such a safekeeper
+   * refuses to create the timeline again, even for the rescue.
    */
   readonly hasLastingTombstones?: boolean | undefined;
   /**
-   * Set if all WAL that the pageserver has not uploaded consists of records that change no data. `Needed`: a branch
-   * begins within them, so they must not be dropped.
+   * Set if all WAL that the pageserver has not uploaded consists of records that change no data. A pageserver never uploads such records by
+   * themselves, so the rescue may have it drop them. `Needed` means that they must not be dropped, because a branch begins within them.
    */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
   /** See `MemberFacts.hadOutdatedVoters`. */
@@ -161,9 +161,9 @@ const RESCUED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether too few witnesses are left for a recovery, and at least one replica is known to be lost or bad. Unreachable
- * members alone call for no rescue. But an earlier plan with a `foreignTerm` stays while they are unreachable, because nothing else
- * stores that term.
+ * Whether the timeline needs a rescue: too few witnesses are left for a recovery, and at least one replica is known to be lost or bad.
+ * Members that are merely unreachable call for no rescue. The exception is that the stored plan, `earlier`, has a `foreignTerm`. The
+ * timeline then keeps a plan while the members are unreachable, because nothing but the plan stores that term.
  */
 export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
   return (
@@ -214,8 +214,9 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
 }
 
 /**
- * The plan for a timeline whose pageserver has joined two histories. It can only be retired, and its database goes on in a branch. The plan
- * lists no lost branch, because the operator cannot tell exactly where the old history ends: branches after `joinedLsn` come into doubt.
+ * The plan for a timeline whose pageserver has joined two histories. Such a timeline can only be retired, and its database goes on in a new
+ * branch. The plan lists no lost branch, because the operator cannot tell exactly at which LSN the pageserver has changed from one history
+ * to the other. Instead, the branches that begin after `joinedLsn` are marked as in doubt when the timeline is retired.
  */
 function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): RescuePlan {
   const { pageserver, baseline } = input;
@@ -241,20 +242,25 @@ function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): Rescue
   return { ...plan, ...identify(input, withoutGrowingLoss(plan, refusal, baseline), salt), refusal };
 }
 
-/** The plan as its id covers it. The id leaves out a loss that grows with every commit, because no decision would ever match it. */
+/**
+ * The version of the plan from which the plan's id is computed. It leaves out a loss that grows with every commit. Otherwise the id would
+ * change all the time, and no decision would ever match it.
+ */
 function withoutGrowingLoss(plan: Draft, refusal: RescueRefusal | undefined, baseline: Baseline | undefined): Draft {
-  // The timeline can only be retired, which deletes no WAL. A compute may still be writing to a replica that the rescue cannot use, or for
-  // one of the shards.
+  // With these refusals the timeline can only be retired. Retiring deletes no WAL, so the id need not cover the size of the loss. That size
+  // may still be growing: a compute may be writing to a replica that the rescue cannot use, or writing WAL that only some shards read.
   if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
-  // The baseline grows with the commits of a compute that the plan gives up as a whole.
+  // If the baseline follows a compute that started on outdated replicas, `committedLsn` grows with each commit of that compute. The plan
+  // gives up all those commits anyway.
   const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
   return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
 }
 
 /**
- * `autoRescue` handles no annotation, so the id of its last rescue is added to the salt. Otherwise the next loss of an idle timeline would
- * get the same id, and what is stored about the last rescue would be applied to the new one.
+ * Adds the id of the last rescue to the salt, unless the salt has that id already. The salt is the last handled annotation, so it does not
+ * change when `autoRescue` begins a rescue without an annotation. If an idle timeline were then lost again, the new plan would get the id
+ * of the last rescue, and what is stored about that rescue would be applied to the new one.
  */
 function withLastRescue(salt: string, lastId = ''): string {
   return salt.includes(lastId) ? salt : `${salt} ${lastId}`;
@@ -298,8 +304,9 @@ function identify(
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
   // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
-  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so two cases have to be tried: the
-  // additional WAL is new commits, or it is WAL that the earlier plan counted as lost.
+  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so two cases have to be tried:
+  // - The additional WAL is new commits. As many bytes are lost as before, so count them from `plan.lsn`.
+  // - The earlier plan counted the additional WAL as lost. To get the earlier number, count the lost bytes from `earlier.keepLsn`.
   const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
     equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
   );
@@ -326,7 +333,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
-  // WAL that only some shards have is lost too, unless the others still get it.
+  // Count the position of the furthest shard as well. WAL that only some shards have is lost, unless the other shards can still read it
+  // from somewhere.
   const isUneven = pageserver.kind === 'Position' && pageserver.lowestLsn < pageserver.highestLsn;
   const aheadLsn = isUneven ? pageserver.highestLsn : INVALID_LSN;
   return [recordedLsn, committedLsn, lost, aheadLsn, ...branchPoints].reduce(maxLsn, ofReplicas);
@@ -360,7 +368,10 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
   return replacedBytes + (committedLsn > kept ? committedLsn - kept : 0n);
 }
 
-/** Whether the rescue would give up the commits of a running compute whose term the operator has never seen. */
+/**
+ * Whether the rescue would refuse to take over a running compute whose term is higher than every term that the operator has seen. Outdated
+ * replicas may have elected such a compute, so the rescue gives up its commits.
+ */
 export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
   return hadOutdatedVoters && survivor === undefined;
 }
@@ -410,8 +421,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // There may be a gap between the end of the WAL that the plan keeps and the start of a replica. WAL from remote storage can fill the gap.
-  // But the rescue does not use remote storage if a compute that started on outdated replicas has overwritten a segment there.
+  // Refuse if a replica has usable WAL after all that the pageserver can get. Say that the plan keeps the WAL up to 0/300, and a replica
+  // has WAL from 0/400 to 0/500. WAL from remote storage can fill that gap, so it normally counts. It does not count if a compute that
+  // started on outdated replicas has overwritten a segment there, because the rescue then does not use remote storage.
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (

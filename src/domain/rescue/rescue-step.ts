@@ -143,9 +143,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * The step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. This step is taken as soon
- * as the rescue's next step is no longer part of the upload. Waiting for the pageserver to read WAL from remote storage counts as part of
- * the upload, because an operator that restarts in the middle of an upload repeats that wait.
+ * The step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. Undefined as long as
+ * `step`, the step that the rescue would otherwise take, is part of that upload. Waiting for the pageserver to read WAL from remote storage
+ * counts as part of the upload too, because an operator that restarts in the middle of an upload goes through that wait again.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =
@@ -155,8 +155,8 @@ function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefine
 }
 
 /**
- * Before a rescue is abandoned, asks a person to restart each safekeeper that the rescue has excluded, which clears its tombstone. Once no
- * rescue is under way, the operator would mistake such a tombstone for a deletion of the timeline.
+ * Before a rescue is abandoned, asks a person to restart each safekeeper that the rescue has excluded. The restart clears the safekeeper's
+ * tombstone. Once no rescue is under way, the operator would mistake that tombstone for a deletion of the timeline.
  */
 function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   if (step?.kind !== 'SaveState' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline')

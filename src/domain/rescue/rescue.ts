@@ -31,8 +31,8 @@ export interface CommonFacts extends Omit<RescuePlan, 'refusal' | 'survivor' | k
   /** Wall time at which the phase began. */
   readonly sinceMs: number;
   /**
-   * The tenant's own `checkpoint_timeout`, which the rescue has to put back after it has forced an upload. Empty if the tenant has
-   * none. Undefined while the rescue has not changed the setting.
+   * The tenant's original `checkpoint_timeout`. The rescue shortens that setting to force an upload, and has to put this value back
+   * afterwards. Empty if the tenant had no value of its own. Undefined while the rescue has nothing to put back.
    */
   readonly checkpointTimeout: string | undefined;
 }
@@ -41,8 +41,8 @@ export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
   /**
-   * Set if the rescue began as one that creates seeds, and then switched to copying its source replica. It keeps the fields from before the
-   * switch.
+   * Set if the rescue began as one that creates seeds, and then switched to copying its source replica (`copyInstead`). The value has the
+   * rescue's fields from before the switch.
    */
   readonly detour: Detour | undefined;
 }
@@ -193,7 +193,10 @@ export function mayHaveSeeds({ phase }: PageserverRescue): boolean {
   return phase !== 'Uploading' && phase !== 'Feeding' && phase !== 'Finalizing';
 }
 
-/** Whether the timeline has its quorum again, but a compute that ran before the loss may still connect. */
+/**
+ * Whether a rescue with seeds is `Done`, but the compute from before the loss may still connect and be taken over. That is the case if the
+ * rescue has met no compute, and has written no WAL record of its own.
+ */
 export function awaitsCompute(rescue: Rescue): boolean {
   return (
     rescue.way === 'Pageserver' &&
@@ -205,7 +208,8 @@ export function awaitsCompute(rescue: Rescue): boolean {
 
 /**
  * The fingerprint of the last commits before the loss. A compute that sends matching WAL is proven to be the compute from before the loss.
- * Undefined if the fingerprinted WAL begins before the seeds, because a compute sends only WAL from the seeds' start on.
+ * Undefined if the fingerprint covers WAL from before the seeds' start LSN: a compute sends no WAL from before that LSN, so the fingerprint
+ * could not be checked.
  */
 export function awaitedCommits(rescue: Rescue | undefined): Fingerprint | undefined {
   if (rescue?.phase !== 'Resuming' || rescue.lastCommits === undefined) return undefined;

@@ -22,9 +22,10 @@ function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined
 }
 
 /**
- * The new baseline for a rescue that copies a survivor. With this baseline, a replica that lacks commits of the survivor counts as hollow.
- * An intact replica that merely lags is exempt, unless the decision has declared members gone. In that case the lagging replica may be
- * needed for a majority, so it must have all commits.
+ * The new baseline for a rescue that copies a survivor. Its `commitLsn` is set so that a replica counts as hollow if it lacks commits of
+ * the survivor. For an intact replica that merely lags, `commitLsn` is lowered, so that the replica stays intact. That exception is not
+ * made if the person's decision has declared members gone: the lagging replica may then be needed for a majority, so it must have all
+ * commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
@@ -33,9 +34,10 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // The survivor's own commit position may be too low after a restart, so also use the baseline's end and the rescue's `committedLsn`.
-  // Use `committedLsn` even if it belongs to a history that a compute has replaced. At worst, a replica that merely lags is copied again.
-  // Without `committedLsn`, the survivor could stay the only replica with the last commits.
+  // Work out how much of the survivor's WAL is committed. The survivor's own commit position may be too low after a restart, so also use
+  // the baseline's end and the rescue's `committedLsn`. If the result were too low, the survivor could stay the only replica with the last
+  // commits. So use `committedLsn` even if it belongs to a history that a compute has replaced. A result that is too high does little harm:
+  // at worst, a replica that merely lags is replaced by a copy.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);

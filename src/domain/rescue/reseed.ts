@@ -24,9 +24,9 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long the rescue waits before it makes the pageserver drop WAL records that change no data. Dropping the records takes every timeline
- * of the tenant back to that timeline's last upload. During the wait, the rescues of the other timelines can lower their stored `keepLsn`
- * to that upload, so that the drop does not take away WAL which they have promised to keep.
+ * How long the rescue waits before it makes the pageserver drop WAL records that change no data. The drop takes every timeline of the
+ * tenant back to that timeline's last upload. The wait gives the rescues of the tenant's other timelines time to lower their stored
+ * `keepLsn` to their own last upload. Otherwise the drop would take away WAL that those rescues have promised to keep.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -91,8 +91,8 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
-  // The relay has to be created again, and the WAL that it served ends in a partial segment. A partial segment is fetched only in the phase
-  // `Probing`, when `restore` searches remote storage. So go back to `Uploading`, which leads to `Probing`.
+  // If the relay has to be created again, and its WAL ends in a partial segment, go back to `Uploading`, which leads to `Probing`. Only in
+  // `Probing` does `restore` search remote storage, and fetch the partial segment.
   if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
     return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
@@ -126,8 +126,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 /** Every member gets a seed at the final position. */
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
-  // If the pageserver's shards are at different positions, only a running compute can bring them to the same position. So create one seed,
-  // and wait to see whether a compute connects to that seed. A new compute does not count, because it sends no system id yet.
+  // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
+  // create one seed, and wait to see whether that compute connects and tells the seed its system id. A newly started compute sends no
+  // system id yet: it first runs `--sync-safekeepers`, which needs a majority.
   if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -164,8 +165,9 @@ function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => Rescu
 }
 
 /**
- * Safekeepers that a person has replaced, but that a replica from before the migration still lists as members. `restore` takes the members
- * from such a replica, and would wait for these safekeepers for ever.
+ * Former members that a person has declared gone (`spec.replace`), but that a replica still lists as members. Such a replica dates from
+ * before the storage controller migrated the timeline. `restore` takes its list of members from that replica, and would wait for these
+ * safekeepers for ever unless the seed names them as gone.
  */
 function replacedFormerMembers({ observation, members, replaced = [] }: RescueInput): SafekeeperId[] {
   const listed = answersOf(observation).flatMap(({ status: { membership } }) =>
@@ -196,8 +198,8 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // The pageserver may already be reading from a relay that `restore` has created, before the operator has seen that
-  // relay.
+  // Normally the rescue goes back to the upload if the pageserver has moved. But in `Probing`, the pageserver may already be reading from a
+  // relay that `restore` has created, before the rescue has entered `Replaying`. That is no reason to go back.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&
@@ -230,8 +232,8 @@ function probeByRestore(
 }
 
 /**
- * The step when the pageserver is behind `keepLsn`: it reads the missing WAL from the source. If the source lacks that
- * WAL, less is left than the decision promised, and the rescue is abandoned.
+ * The step for a pageserver that is behind `keepLsn`: the rescue enters `Feeding`, so that the pageserver reads the missing WAL from the
+ * source replica. If no source has that WAL, less is left than the plan promised, and the rescue is abandoned.
  */
 function feedFromSource(scene: Scene<Upload>): RescueStep {
   const { input, rescue } = scene;
@@ -297,7 +299,7 @@ function hasReplayEnded(
     // next record is complete, so that shard can still read it.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
     // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has had time to read from the relay.
-    // Otherwise the pageserver may not have connected yet, or only after its position was read.
+    // Otherwise the pageserver may not have connected yet, or the operator may have read its position just before it connected.
     ((relay.status?.isRead === true && readForMs >= REPLAY_STALL_MS) || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

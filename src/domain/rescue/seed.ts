@@ -77,7 +77,7 @@ export function isBeyond(
   return hasWal(status) && !isOther && soundEnd(history, status) > lsn && status.lastLogTerm !== foreignTerm;
 }
 
-/** Whether a peer has usable WAL that the new replica would lack. A relay has the WAL that it reads from remote storage. */
+/** Whether a peer has usable WAL that the seed or relay would lack. A relay counts as having all WAL that it serves from remote storage. */
 export function isPeerInTheWay(peer: ReplicaStatus, seed: Seed, history: History | undefined): boolean {
   return isBeyond(peer, { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn }, history);
 }
@@ -119,8 +119,8 @@ const BORROWED_HOST = 'rescue.invalid';
 /**
  * The temporary membership configuration with which a seed is created despite a tombstone. The code calls this configuration *borrowed*. It
  * has generation 1, because a safekeeper overrides a tombstone only for a generation above 0. `members` is empty on purpose: a walproposer
- * would adopt any listed members and wait for them for ever, whereas an empty list merely makes the walproposer restart. `newMembers` only
- * serves to recognize this configuration later.
+ * would adopt any listed members and wait for them for ever, whereas an empty list merely makes the walproposer restart. `newMembers` has
+ * only a marker, by which `isBorrowed` recognizes this configuration.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };

@@ -66,12 +66,14 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
-  // term has replaced. But the replica's own WAL may be in the way of that.
+  // term has replaced. But searching remote storage takes a seed, and the replica's unread WAL may keep that seed from being created. In
+  // that case the replica becomes the source, so that the pageserver reads it first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
-  // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the missing WAL, and
-  // only a rescue with seeds can tell that compute from a new one. This does not apply once another compute has replaced known WAL.
+  // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the WAL up to the
+  // branch point, and only a rescue with seeds can tell that compute from a newly started one. Seeds are not preferred for this reason once
+  // another compute has replaced known WAL.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   // Do not prefer seeds if a damaged replica has more WAL than `best`. Seeds would cut off that WAL, so the plan would be refused. The
   // database could then go on only in a new branch at the pageserver's position, and would lose the later commits that `best` has.
@@ -79,8 +81,8 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
   );
-  // Nor prefer seeds if `best` is the seed of an earlier rescue, and a compute has written its term history there. No further seed is
-  // created beside such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
+  // Do not prefer seeds either if `best` is the seed of an earlier rescue, and a compute was elected on it. No further seed is created
+  // while a member has such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
   const needsSeeds = endLsn < best.flushLsn || needsRecord(pageserver, endLsn, cutsOffWal);
@@ -88,15 +90,21 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * Whether the rescue should create seeds so that it can write a WAL record. Postgres cannot start at the position of a pageserver that does
- * not know where its last record begins, and the replica has nothing after that position. That holds even if computes were elected on the
- * replica, because they could not start either.
+ * Whether the rescue should create seeds instead of copying the replica, because only a rescue with seeds can write a WAL record
+ * (append.ts). `endLsn` is the end of the replica's usable WAL.
+ *
+ * Postgres needs the LSN at which the last WAL record begins, and a pageserver forgets that LSN in a crash. The pageserver learns it again
+ * by reading one more record, but a replica that ends at the pageserver's position has none to offer. It makes no difference whether
+ * computes were elected on the replica, because those computes could not start either.
  */
 function needsRecord(pageserver: PageserverPosition, endLsn: Lsn, cutsOffWal: boolean): boolean {
   return !pageserver.isStartable && endLsn === pageserver.lowestLsn && !cutsOffWal;
 }
 
-/** A replica that ends before the furthest shard cannot be copied. But it may have WAL that the slowest shard lacks. */
+/**
+ * Chooses as the source a replica that ends between the positions of the slowest and the furthest shard. That replica cannot be copied,
+ * because it lacks WAL that the furthest shard has. But the slowest shard can still read WAL from it.
+ */
 function sourceBetweenShards(input: SourceInput, intact: readonly Replica[], foreignTerm: Term | undefined) {
   const { pageserver, baseline } = input;
   if (pageserver.kind !== 'Position') return undefined;
@@ -107,8 +115,9 @@ function sourceBetweenShards(input: SourceInput, intact: readonly Replica[], for
 }
 
 /**
- * Whether a member's replica is from before a migration. Its copies would bring back the old list of members, and the storage controller
- * does not repeat a migration that it has finished.
+ * Whether a current member's replica is from before a migration, and still lists a former member. Copies of that replica would bring back
+ * the outdated list of members. The list would then stay wrong, because the storage controller does not repeat a migration that it has
+ * finished.
  */
 function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaStatus & Pick<Replica, 'id'>): boolean {
   const current = movedTo ?? membership?.members.map(({ id }) => id) ?? [];
@@ -116,8 +125,10 @@ function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaSta
 }
 
 /**
- * Whether the replica would count as hollow even as the survivor, so that nothing could be copied from it. A rescue ignores a
- * `peer_horizon_lsn` only if no replica reaches it (`withoutOldHorizons`), and a damaged replica may still reach it.
+ * Whether the replica would count as hollow even as the survivor, so that nothing could be copied from it. Say that the replica ends at
+ * 0/300, and a member's `peer_horizon_lsn` says that all members once had 0/400. That makes the replica hollow. A rescue ignores such a
+ * `peer_horizon_lsn`, but only if no replica reaches it (`withoutOldHorizons`). So if a damaged replica reaches 0/400, the replica that
+ * ends at 0/300 stays hollow.
  */
 function staysHollow({ replicas, baseline }: SourceInput, { flushLsn }: ReplicaStatus, foreignTerm: Term | undefined) {
   const horizons = replicas.flatMap(({ status }) => status?.peerHorizonLsn ?? []).filter((lsn) => lsn > flushLsn);
@@ -151,8 +162,9 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * Whether the chosen replica could not be compared with the pageserver, so that only terms and LSNs say that both have one history. Such a
- * replica is used all the same, because the comparison often fails during a bulk load, and the replica may have the last copy of commits.
+ * Whether the survivor or source is not proven to have the pageserver's WAL, so that only terms and LSNs suggest that the two have the same
+ * history. The rescue uses such a replica all the same, because the comparison often has no result during a bulk load, and the replica may
+ * have the last copy of some commits.
  */
 export function isUnproven(
   { replicas, pageserver }: Evidence,
@@ -173,8 +185,11 @@ function isDamaged({ state }: Replica): boolean {
 }
 
 /**
- * Whether the pageserver has to read the replica before it can read remote storage, which takes a seed on one member. A seed may not cut
- * off the unread WAL of its own member. And `restore` creates no seed while any peer has such WAL (`objectionToSeed`).
+ * Whether the pageserver has to read the replica `best` before the rescue can search remote storage. The search needs a seed on one member,
+ * and WAL that the pageserver has not read yet can prevent that seed:
+ * - In pods with `restore`, one replica with such WAL is enough, because `restore` creates no seed while any member has it
+ *   (`objectionToSeed`).
+ * - In other pods, a seed may not replace a replica with such WAL. So there is no place for the seed if all present members have it.
  */
 function hasToBeReadFirst(
   { replicas, baseline, managed }: SourceInput,
@@ -214,9 +229,10 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 /**
  * Whether remote storage may have more WAL of the replica's last segment than the replica has. Copying the replica would lose that WAL,
  * because the safekeepers would later overwrite the segment in remote storage. The replica's safekeeper cannot check for such WAL, because
- * a safekeeper reads its own file of a segment if it has one. So this function goes by signs:
+ * a safekeeper reads its own file of a segment if it has one. So this function returns true on these signs:
  * - In pods with `restore`: known commits lie after the replica's end, or the replica may have lagged without the operator noticing.
- * - In other pods: known commits reach the end of the segment. The rule is stricter here, because a check requires deleting the replica.
+ * - In other pods: known commits reach the end of the segment. A stronger sign is required here, because the rescue would have to delete
+ *   the replica in order to look in remote storage.
  */
 function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;

@@ -87,8 +87,9 @@ export type RescueStep =
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
    * Sets a seed's term history to the single term `writer`, the compute's term, and sets the seed's current term to `vote`.
-   * `ResetGeneration` also resets the temporary generation with which the seed was created despite a tombstone. All changes are made in one
-   * request. With two requests, the seed could vote for a compute while only half changed, and that vote would still count afterwards.
+   * `ResetGeneration` also sets the seed's membership generation back to 0, after the seed was created with a temporary generation to
+   * override a tombstone. All changes are made in one request. With two requests, the seed could vote for a compute between them, and that
+   * vote would still count afterwards.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

@@ -65,12 +65,12 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence if the plan lists lost branches, so that a newly started compute has time to be elected first. If a new compute is
- * elected after the fence, it looks like the old compute that has the branches' WAL. A person then has to decide whether the branches are
- * still lost.
+ * Delays the fence if the plan lists lost branches, so that a newly started compute has time to be elected first. If that compute were
+ * elected only after the fence, it would look like the compute from before the loss, which has the WAL up to the branch points. A person
+ * would then have to decide whether the branches are still lost.
  *
- * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds, so no compute
- * can be elected until the last seed exists.
+ * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds. So a newly
+ * started compute has had no chance to be elected before the last seed was created.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -129,10 +129,10 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the compute was elected only after the rescue made its walproposer restart. A fence causes such a restart, and so does a seed
- * that is created with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a new compute does
- * not. So a late election suggests the old compute, and the rescue waits for it to send the lost WAL. A late election is no proof, because
- * a new compute can be slow.
+ * Whether the compute was elected only after the rescue may have made its walproposer restart. A fence causes such a restart, and so does a
+ * seed that is created with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a newly
+ * started compute does not. So such a late election suggests the compute from before the loss, and the rescue waits for it to send the lost
+ * WAL. A late election is no proof, because a newly started compute can be slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -140,10 +140,11 @@ function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: read
 }
 
 /**
- * Ends the phase `Resuming`, but only once a new compute would be able to start, even if the old compute is still running. One of the
- * following must hold:
+ * Ends the rescue, but only once a newly started compute would be able to run. That is required even if the compute from before the loss is
+ * still running. One of the following must hold:
  * - A compute has written WAL to the seeds. If a shard was ahead of the seeds, all shards must also have passed that shard's position.
  * - All shards are at the same position, and Postgres can start there.
+ * Otherwise the rescue waits, refuses, or goes on to the phase `Appending`.
  */
 function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefined): RescueStep {
   const { pageserver } = input;
@@ -158,8 +159,8 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   const canCatchUp = verdict === 'Resumed' && statuses.some(({ commitLsn }) => commitLsn >= pageserver.highestLsn);
   if (!isLevel) return canCatchUp ? { kind: 'Wait', on: 'Ingest' } : { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // Do not write the WAL record that a new compute needs while the old compute is connected. The record would make the old compute panic
-  // and lose its cache, which may have the only copy of the newest rows.
+  // Do not enter `Appending` while a stuck or foreign compute is connected. The WAL record that the rescue writes in that phase would make
+  // the compute panic and lose its cache, which may have the only copy of the newest rows.
   const isConnected = (compute === 'Stuck' || compute === 'Foreign') && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
@@ -168,8 +169,9 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
 
 /**
  * Ends a rescue with seeds. A branch that begins after the seeds' start is lost, unless the compute from before the loss has sent the WAL
- * up to the branch point again. `Unproven` means that a compute has sent WAL, but may be a different compute. For the branches that its WAL
- * reaches, lost-branches.ts then asks a person whether they are lost.
+ * up to the branch point again. With the verdict `Unproven`, a compute has sent WAL, but may not be the compute from before the loss.
+ * Branches that begin within that WAL are not listed as lost here. Instead, lost-branches.ts marks them as in doubt, so that a person
+ * decides.
  */
 export function finish(
   input: RescueInput,
@@ -187,8 +189,10 @@ export function finish(
 }
 
 /**
- * Keeps the rescue from ending while the seeds begin after the pageserver's upload (`keepsEmptyRecords`). A restart of the pageserver would
- * lose the WAL in between, and break the timeline. The pageserver uploads that WAL only together with a later record that changes data.
+ * Keeps the rescue from ending while the seeds begin after the pageserver's last upload. That happens if the WAL in between has only
+ * records that change no data (`keepsEmptyRecords`). A restart of the pageserver would lose those records, and break the timeline, because
+ * the seeds do not have them. The pageserver uploads them only together with a later record that changes data, so a compute has to write
+ * first.
  */
 function requireUpload({ pageserver, emptyRecords }: RescueInput, { lsn }: PageserverRescue): RescueStep | undefined {
   if (pageserver.kind !== 'Position' || pageserver.uploadedLsn >= lsn) return undefined;
@@ -227,7 +231,7 @@ export function seededOf({ observation, members }: RescueInput, { lsn }: Pageser
 
 /**
  * Finds out from the replicas which compute wrote last, and in which term. Returns undefined if the rescue has already stored the same
- * facts. The rescue has to store them before it replaces the replicas, because seeds would not show them.
+ * facts. The rescue has to store these facts before it replaces the replicas with seeds, because they cannot be read from a seed.
  */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;
@@ -241,8 +245,9 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
   const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
   const shown = foreignTermOf(input);
   const refusedTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
-  // Never enter `refusedTerm` in the seeds' term history. Its compute started on outdated replicas, and can win an election on them. If
-  // that compute found its own term on the seeds, it would assume that they continue its WAL, and send them WAL of the wrong history.
+  // Never enter `refusedTerm` in the seeds' term history. The compute of that term started on outdated replicas, and can win an election on
+  // the seeds too. If that compute found its own term there, it would assume that the seeds continue its WAL, and send them WAL of the
+  // wrong history.
   const guess = [...writers, rescue.term].filter((each) => each !== refusedTerm).reduce(maxTerm, INITIAL_TERM);
   const unseenTerm = unseenTermOf(input, found, guess);
   const foreignTerm = refusedTerm ?? unseenTerm;
@@ -258,8 +263,9 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
 }
 
 /**
- * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it. Its
- * WAL cannot be compared before the pageserver reads it, so the rescue treats the compute as foreign.
+ * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it.
+ * `lastSeen` is the highest term that the operator knows of. The rescue treats such a compute as foreign, because the compute's WAL could
+ * be checked only after the pageserver had already read it.
  */
 function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
   return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;
@@ -280,9 +286,9 @@ export function findCompute({ observation }: RescueInput, { lsn }: PageserverRes
 }
 
 /**
- * Whether a newly started compute may be in the middle of its election. Until the election ends, a new compute looks the same as the
- * compute from before the loss. Waiting tells the two apart: once a majority of the members has seeds, a new compute is elected within
- * seconds, and the old compute is not.
+ * Whether a newly started compute may be in the middle of its election. Until the election ends, that compute looks the same as the compute
+ * from before the loss. Waiting tells the two apart: once a majority of the members has seeds, a newly started compute is elected within
+ * seconds, whereas the compute from before the loss is not elected without the rescue's help.
  */
 function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
   const { memory, members, nowMs } = input;
@@ -292,9 +298,9 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * The step that enters the old compute's term as the last term in the seed's term history; undefined if the seed has that term already. If
- * a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so that it does not
- * overwrite the term history from that election.
+ * The step that enters the term of the compute from before the loss as the last term in the seed's term history; undefined if the seed has
+ * that term already. If a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so
+ * that it does not overwrite the term history from that election.
  */
 export function nameWriter(
   input: RescueInput,

@@ -60,7 +60,8 @@ export function beginRescue(
     ...common,
     way: 'Pageserver',
     phase: 'Uploading',
-    // A plan keeps its id and `keepLsn` when it gains a source. The pageserver has to read all of that source all the same.
+    // If a source turns up after a plan was first made, the plan keeps its id and its `keepLsn`, which may then be too low. The pageserver
+    // has to read all usable WAL of the source all the same, so take `plan.lsn`.
     keepLsn: source === undefined ? plan.keepLsn : plan.lsn,
     source,
     deletes,

@@ -6,9 +6,10 @@ import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdi
 import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
-// The most ancestors that are checked for one branch. The operator checks a branch's ancestors to find out whether one of them has given up
-// WAL that the branch needs.
-
+/**
+ * The most ancestors that are checked for one branch. The operator checks a branch's ancestors to find out whether one of them has given up
+ * WAL that the branch needs.
+ */
 export const DEPTH_MAX = 1_000;
 
 export function ancestryOf({
@@ -49,8 +50,8 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 
 /**
  * Whether the operator must wait for the pageserver's list of branches before reporting this timeline as safe. The wait is necessary if
- * another timeline of the tenant has given up WAL, because this timeline may branch off that WAL. If this timeline `isNew`, the
- * pageserver's last list may be too old to include this timeline.
+ * another timeline of the tenant has given up WAL, because this timeline may branch off that WAL. `isNew` means that the operator had no
+ * baseline for this timeline before this reconcile. The pageserver's last list may then be from before the timeline was created.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -63,8 +64,8 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns the results of this timeline's reconcile that the reconciles of its branches need: which branches are lost, and whether this
- * timeline is itself a lost branch. If these results have changed, also requests a reconcile of each branch.
+ * Returns what the branches of this timeline need to know for their own reconciles: which branches are lost, and whether this timeline is
+ * itself a lost branch. If these facts have changed, also requests a reconcile of each branch.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,
@@ -103,8 +104,8 @@ export function withDescendants(
 }
 
 /**
- * Stores new `BranchFacts`, the lists of lost branches and branches in doubt, for the timeline `owner`. Requests a reconcile of each other
- * branch whose entry in those lists has changed.
+ * Stores new `BranchFacts`, the lists of lost branches and branches in doubt, for the timeline `owner`. Requests a reconcile of each branch
+ * whose entry in those lists has changed, except for the timeline that is being reconciled now.
  */
 export function learnBranchFacts(
   { cluster, timeline, clock }: ReconcileContext,

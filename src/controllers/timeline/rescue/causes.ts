@@ -144,7 +144,10 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
   return mayList && ids.includes(id) ? ids : [id];
 }
 
-/** Finds a connected compute that has to be stopped before a person moves the replica away. The compute would create the replica again. */
+/**
+ * Finds a connected compute that has to be stopped before a person moves the replica away. If that compute kept running, it would create
+ * the replica again.
+ */
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
@@ -177,7 +180,10 @@ export function unreadStorage(
   return { kind: 'StorageUnread', id: step.id, failure, skip };
 }
 
-/** Whether `restore` has refused its last copy because of `fencing: Never`, and would refuse again after another restart. */
+/**
+ * Whether `restore` has refused to copy the timeline at the pod's last start, and would refuse again after another restart. The copy needs
+ * a fence while a compute is connected, and `fencing: Never` forbids that fence.
+ */
 export function isFenceForbidden({ cluster, record, observation }: Observed, id: SafekeeperId): boolean {
   const { failure } = cluster.repairOutlooks.of(id);
   return (

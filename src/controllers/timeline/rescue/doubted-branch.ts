@@ -11,7 +11,8 @@ import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
 // Handles branches *in doubt*: those that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say
-// when a branch was created, so only a person knows whether it was created from the old WAL or from the WAL that replaced it.
+// when a branch was created. So only a person knows whether the branch was created from the WAL that was given up, or from the WAL that
+// replaced it.
 
 /** How long a restarted pageserver may need to find a timeline's safekeepers and to read WAL again. */
 const CATCH_UP_MS = 60_000;
@@ -25,9 +26,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // Read the person's decision from the annotation. The annotation is deliberately not marked as handled, because an operator that starts
-  // from an older ledger has to apply the decision again. Applying the decision twice does no harm: if the branch needs another decision
-  // later, the annotation has to name a new id.
+  // Read the person's decision from the annotation. The annotation is deliberately not marked as handled: after a restart, the operator may
+  // load a ledger from before the decision, and then has to apply the decision again. Applying it twice does no harm. If the branch comes
+  // into doubt a second time, that doubt has a new id, which this annotation does not match.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -45,8 +46,8 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch if no safekeeper has listed its ancestor, and the pageserver has not reached the branch point. If the pageserver stays
- * behind the branch point, the branch is marked as needing a person's decision. The mark is stored with the branch itself, because the
+ * Handles a branch if no safekeeper has listed its ancestor, and the pageserver's WAL of that ancestor ends before the branch point. If the
+ * pageserver stays there for `CATCH_UP_MS`, the branch is marked as in doubt. The mark is stored with the branch itself, because the
  * operator stores nothing for an ancestor that no safekeeper has listed.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
@@ -86,7 +87,11 @@ function findDoubt(context: ReconcileContext) {
   return undefined;
 }
 
-/** A doubt that a rescue has raised has that rescue's id. The baseline has the id only if the rescue has brought the timeline back. */
+/**
+ * Why the branch is in doubt, as a key of `DOUBTS`. `owner` is the timeline that stores the doubt, and `id` is the doubt's id. If a rescue
+ * has raised the doubt, `id` is that rescue's id. The owner's baseline has the same id only if the rescue has brought the timeline back
+ * (`Compute`). Otherwise the rescue has retired the timeline (`Shards`).
+ */
 function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {
   if (owner.name.timelineId === branch) return 'UnseenAncestor';
   if (owner.positions.baseline?.rescue === id) return 'Compute';

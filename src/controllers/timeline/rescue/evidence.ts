@@ -56,9 +56,9 @@ const tombstones = new WeakMap<object, Tombstones>();
  * Whether a member runs an old Neon, in which a tombstone keeps an excluded timeline from being created again until the safekeeper restarts
  * (`RescueInput.hasLastingTombstones`).
  *
- * Safekeepers do not report this behaviour, so the operator tests each safekeeper. It requests a pull of a timeline that does not exist,
- * with a membership configuration that omits the safekeeper. A newer Neon refuses the pull as `NotMember`, and an old Neon only fails to
- * find the timeline. The test works because Neon added the `NotMember` check in the release that changed the tombstones.
+ * Safekeepers do not report this behaviour, so the operator tests each safekeeper. The operator asks it to pull a timeline that does not
+ * exist, with a membership configuration that omits this safekeeper. A newer Neon refuses the pull as `NotMember`, whereas an old Neon only
+ * fails to find the timeline. The test works because Neon added the `NotMember` check in the release that changed the tombstones.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,
@@ -147,7 +147,10 @@ export async function findRemoteWal(
   }
 }
 
-/** The replicas after whose WAL the search in remote storage begins. `position` is the pageserver's. */
+/**
+ * The replicas that count for the search in remote storage. The search begins where their WAL ends, and sends its requests to one of them.
+ * `position` is the pageserver's position.
+ */
 function replicasForSearch({ observation, record, rescue }: Observed, position: Lsn): Holder[] {
   const { baseline } = record.positions;
   // Ignore replicas that have another history than the baseline or the pageserver. The rescue does not keep their WAL, so it does not
@@ -156,7 +159,8 @@ function replicasForSearch({ observation, record, rescue }: Observed, position: 
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
   const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
-  // Once the rescue has created its seed for this search, ask only that seed. An old replica's own file would hide the remote segment.
+  // Once the rescue has created its seed for this search, ask only that seed. A replica from before the loss may have its own file of a
+  // segment, and its safekeeper would then read that file instead of the one in remote storage.
   const start = { lsn: position, relayUntilLsn: undefined };
   const seeds = rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
   return seeds.length > 0 ? seeds : fitting;
@@ -172,11 +176,13 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Leaves the WAL in remote storage out of the plan unless it is proven to continue the pageserver's WAL, because the rescue uses only
- * proven WAL. For the proof, the last commit before the pageserver's position must be the same in remote storage and on the pageserver.
- *
- * Reading that commit from remote storage needs a replica that begins before the position. Without such a replica, or if the comparison
- * cannot be finished now, the WAL stays in the plan, and is compared during the rescue.
+ * Decides whether the plan may count on the WAL that was found in remote storage, from the pageserver's `position` up to `endLsn`. A rescue
+ * uses that WAL only if it is proven to continue the pageserver's WAL. The proof is that the last commit before `position` is the same in
+ * remote storage and on the pageserver.
+ * - If the commit is the same, `endLsn` is returned as `remoteLsn`, and the plan counts on the WAL.
+ * - If the commit differs or cannot be found, `endLsn` is returned as `unusedRemoteLsn`, and the plan leaves the WAL out.
+ * - If the comparison is not possible now, the plan counts on the WAL, and the rescue compares it later. That happens if a request fails,
+ *   or if the given replica begins at or after `position`, because a safekeeper reads no WAL from before its replica's start.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -233,7 +239,7 @@ export async function findCutRecord(
 /**
  * The membership configuration for the replicas that a rescue creates (`RescueInput.membership`). It comes from the storage controller if
  * possible, otherwise from a replica, and otherwise from the baseline. If the controller has migrated the timeline to other members, the
- * result names those instead.
+ * result has no configuration, and names the new members in `movedTo`.
  */
 export async function findMembership(
   observed: Observed,

@@ -99,19 +99,22 @@ export function lastCommitOf(
 
 /**
  * The baseline that the rescue works with. If the replicas have two conflicting histories, a new plan chooses one of them. A rescue that is
- * already under way does not choose, because the person agreed to it before the second history was known.
+ * already under way makes no such choice, because the person agreed to that rescue before the second history was known.
  */
 function historyFor({ rescue, record }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
   const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
-  // Where the shards last agreed holds for every history.
+  // Carry `shardsAgreeLsn` over from the stored baseline. The shards have the same WAL up to that LSN, whichever history is chosen.
   return chosen === undefined ? undefined : withAgreedShards(record.positions.baseline, chosen);
 }
 
 /**
- * See `RescueInput.doubtedTerm`. Only the pageserver can decide a conflict, so nothing is doubted while its position is unknown. A refused
- * compute is assumed to run until another compute has committed on the seeds.
+ * The term of a compute that is assumed to have started on outdated replicas (`RescueInput.doubtedTerm`). There are two cases:
+ * - Two histories conflict. The result is their highest term, but only if the pageserver's position is known, because only the pageserver
+ *   can show which history to keep.
+ * - The last rescue has refused to take over a compute. The result is the term of that compute, which is assumed to be running until
+ *   another compute has committed on the seeds.
  */
 function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;
@@ -139,8 +142,8 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 }
 
 /**
- * Whether the timeline was idle just before its replicas were lost. That is determined when the loss is noticed. Once true, it stays true
- * unless later WAL is found.
+ * Whether the timeline was idle just before its replicas were lost. The operator determines that when it notices the loss. Once the stored
+ * plan says so, the result stays true, unless WAL turns up after that plan's `committedLsn`.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,

@@ -19,8 +19,8 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // Give no advice here if a refusal already has the command for a branch. Give none either if the timeline has its quorum back, because
-  // it then needs no new branch.
+  // Give no advice here if the rescue has refused to go on, and the status of that refusal already has the command that creates a branch.
+  // Give none either if the timeline has its quorum back, because the timeline then needs no new branch.
   const { refusal, command } = rescuing?.entry ?? {};
   const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
   const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
@@ -38,7 +38,10 @@ function isStalled({ conditions }: TimelineVerdict): boolean {
   return conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
 }
 
-/** The branch to advise. If no LSN is proven to have one history on all shards, the request has a placeholder that a person must replace. */
+/**
+ * The branch to advise. If no LSN is known up to which all shards have the same history, the request has a placeholder instead of an LSN,
+ * and a person must choose one.
+ */
 export function newBranchAt(context: ReconcileContext, ...facts: Parameters<typeof branchPointOf>): NewBranch {
   const [lsn, doubt] = [branchPointOf(...facts), doubtAboutShards(...facts)];
   const id = advisedBranchOf(context.timeline, lsn);

@@ -56,8 +56,8 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 
 /**
  * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories as lost, so it
- * does not show which branches really are. Both the baseline in memory and the baseline in the status are checked, because the status still
- * has the old plan until the operator's next status write succeeds.
+ * does not show which branches are really lost. The baseline in the status is checked as well as the one in memory (`before`). After a
+ * conflict has ended in memory, the status still has the plan from the conflict until the operator's next status write succeeds.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
@@ -101,9 +101,9 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 
 /**
  * While a member is down, stores in the baseline (`owedLsn`) the highest branch point that lies after the pageserver's position. A branch
- * point proves that the WAL once reached that far. The other members could elect a compute that writes new WAL past the branch point, and
- * without `owedLsn` the loss of the original WAL would go unnoticed. Nothing is stored during a rescue, because the rescue's plan lists the
- * branches.
+ * point proves that the WAL once reached that far. The members that are still up may lack that WAL, and could elect a compute that writes
+ * other WAL past the branch point. Without `owedLsn`, the loss of the original WAL would then go unnoticed. Nothing is stored during a
+ * rescue, because the rescue's plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -140,9 +140,9 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without `spec.pageservers`, do not store the LSN after which WAL was given up, because the operator cannot list the branches that begin
-  // after it. A stored LSN would also do harm if `spec.pageservers` were set much later: branches that were created from the new WAL in the
-  // meantime would wrongly need a person's decision.
+  // Without `spec.pageservers`, report no cut, because the operator cannot list the branches that begin after it. A stored cut would also
+  // do harm if `spec.pageservers` were set much later. Intact branches may have been created after the cut in the meantime, and they would
+  // wrongly be marked as in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
   // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
   // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
@@ -157,9 +157,10 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which WAL may have been replaced without the operator noticing. This is the start of a new term, on two conditions: the term
- * begins before a known branch point, and the pageserver has restarted since the operator last read the timeline. The compute of that term
- * may have started on outdated disks, and replaced the WAL at the branch point.
+ * The LSN from which WAL may have been replaced without the operator noticing. This is the start of a new term, on two conditions:
+ * - The term begins before `owedLsn`, an LSN that is known to have been committed, such as a branch point.
+ * - The pageserver has restarted since the operator last read the timeline.
+ * The compute of that term may then have started on outdated disks, and replaced the WAL up to `owedLsn`.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -219,9 +220,9 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // Assume that the pageserver has read none of the new history if that history reuses an old term number, and the pageserver has not
-    // advanced since the rescue was planned. The pageserver then still has the old WAL up to its position. So only the WAL after that
-    // position is gone, even if the histories diverge before it.
+    // Say that the histories diverge at 0/300, and the pageserver was at 0/400 when the rescue was planned. If the pageserver is still
+    // there, and the new history has no higher term than the replaced one, assume that the pageserver has read none of the new history. The
+    // pageserver then still has the original WAL up to 0/400, so the cut is at 0/400 and not at 0/300.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -232,8 +233,9 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // Return the LSN at which a new compute's first term begins, even if the compute's WAL agrees with the baseline. A lost branch may begin
-  // after the baseline's end, where the baseline cannot show that the compute has replaced WAL.
+  // The stored plan lists lost branches, and no rescue has begun. If a new compute was elected, return the LSN at which its first term
+  // begins, even if its WAL agrees with the baseline. A lost branch may begin after the baseline's end, where the baseline cannot show that
+  // the compute has replaced WAL.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -286,10 +288,12 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
 }
 
 /**
- * Classifies the branches that begin after `cutLsn`, the LSN after which WAL was given up:
+ * Classifies the branches that begin after `cutLsn`, the LSN after which WAL was given up. `planned` has the branches that the stored
+ * rescue plan lists as lost.
  * - A branch is lost if it existed before new WAL reached its branch point. That is true of all branches in `planned`.
- * - Any other branch in the pageserver's first list after the loss could come from the old or the new WAL, so a person has to decide.
- * - A branch that first appears in a later list comes from the new WAL, and is intact.
+ * - Any other branch in the pageserver's first list of branches after the cut is in doubt. It could come from the WAL that was given up or
+ *   from the new WAL, so a person has to decide.
+ * - A branch that is missing from that first list was created from the new WAL, and is intact.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

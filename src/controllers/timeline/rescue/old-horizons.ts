@@ -42,8 +42,9 @@ export async function voidOldHorizons(
 }
 
 /**
- * Whether the timeline's WAL still ends where it did when the rescue ended. Once new WAL has been written, a `peer_horizon_lsn` past the
- * end may be the sign of a new loss, and is changed only if an old disk explains it.
+ * Whether the rescue is still copying its survivor, or has ended and no commit has been made since. Once new WAL has been written, a
+ * `peer_horizon_lsn` past the end of the WAL may be the sign of another loss. `voidOldHorizons` then marks the value as invalid only if a
+ * replica with the history that was given up reaches that LSN.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (

@@ -48,9 +48,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'Exclude':
       if (step.seed !== undefined)
         await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // Set the replica's membership generation to 0, so that the exclusion can use generation 0. An exclusion must have at least the
-      // replica's generation, and leaves a tombstone that refuses new replicas up to the exclusion's generation. An exclusion with a higher
-      // generation would therefore block the seed that the rescue creates next.
+      // Set the replica's membership generation to 0 first, so that the exclusion can use generation 0. A safekeeper accepts an exclusion
+      // only with at least the replica's generation. The tombstone then refuses every new replica whose generation is not higher than the
+      // exclusion's. So an exclusion with the replica's original generation would block the seed that the rescue creates next.
       if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
         await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
       await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
@@ -86,9 +86,10 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 }
 
 /**
- * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. The first call changes nothing, and only returns the rescue
- * with the setting's original value. The caller has to store that value, so that the setting can be put back later. If the rescue of
- * another timeline has already shortened the setting, the other rescue puts the setting back.
+ * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. That takes two calls. The first call changes nothing, and
+ * only returns the rescue with the setting's original value, which is then stored in the status. The second call shortens the setting. So
+ * the original value can be put back even if the operator crashes. If the rescue of another timeline has already shortened the setting,
+ * that other rescue puts it back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;

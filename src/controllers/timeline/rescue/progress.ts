@@ -55,8 +55,8 @@ interface Offer {
 
 const POLL_MS = 1_000;
 /**
- * A waiting rescue is reconciled at an interval of this many ms times the number of tracked timelines. So even if all timelines are being
- * rescued, at most 50 waiting rescues are reconciled a second.
+ * The pause between two reconciles of a waiting rescue grows by this many ms for each timeline that the operator tracks. So even if all
+ * timelines are being rescued, at most 50 waiting rescues are reconciled a second.
  */
 const POLL_MS_EACH = 20;
 /**
@@ -65,7 +65,7 @@ const POLL_MS_EACH = 20;
 const RESTART_POLL_MS_EACH = 100;
 /**
  * If a phase of a rescue lasts longer than this, the status asks a person to look at the rescue. The rescues of other timelines then also
- * stop waiting for this rescue. They normally wait so that one pod restart can serve all rescues.
+ * stop waiting for the slow rescue. Normally rescues wait for each other, so that one pod restart can serve them all.
  */
 const PHASE_MS_MAX = 3 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
@@ -86,8 +86,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
   }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // If the status offers nothing but the rescue, its message describes the loss, instead of saying why an ordinary recovery is blocked.
-  // That includes the case where both a rescue and `force-donor` would work, because the status then offers only the rescue.
+  // If the status offers nothing but the rescue, the status message describes the loss, instead of saying why an ordinary recovery is
+  // blocked. The status also offers nothing but the rescue where `force-donor` would work too.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -158,8 +158,8 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // The next plan inherits `foreignTerm` from an abandoned rescue. Drop the term now that the loss is over, or the plan for a later loss
-  // would refuse a compute that has proved to be healthy.
+  // Drop `foreignTerm` from an abandoned rescue, now that the timeline needs no rescue any more. Otherwise the plan for the next loss would
+  // inherit the term, and refuse a compute that has proved to be healthy.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =

@@ -20,17 +20,18 @@ export function readPageserver(observed: Observed): PageserverReading | undefine
 }
 
 /**
- * Whether the pageserver's position was read at most `READING_AGE_MAX_MS` before this reconcile began to read the replicas, or at any
- * later time. The age is measured at that moment and not now, because every reconcile may have to wait for a dead machine, and the
- * position would then always seem too old.
+ * Whether the pageserver's position was read at most `READING_AGE_MAX_MS` before this reconcile began to read the replicas, or at any later
+ * time. The time that the reconcile has taken since then does not count. If a safekeeper's machine is dead, every reconcile waits for it,
+ * and the position would otherwise always seem too old.
  */
 export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
   return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;
 }
 
 /**
- * Whether the pageserver has confirmed an old reading while a plan was made, and that has taken so long that the confirmation may be too
- * old for the next reconcile.
+ * Whether a plan may be acted on although it was made with a reading of the pageserver that was too old (`answer`). Two things must hold:
+ * - The pageserver was read again in the meantime, and reported the same values for everything in `PLANNED_WITH`.
+ * - Planning has taken so long that this second reading may be too old for the next reconcile. Otherwise the next reconcile can act on it.
  */
 export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);

@@ -82,7 +82,8 @@ export async function compareRemoteWal(
       (isAtStart(position, asking.record.positions.baseline?.startLsn) || (await hasNothingBefore(wal, position)));
     if (!beginsHere) return last.continuity;
   }
-  // Replicas that were created again at a later LSN have uploaded a segment with zeros at this position. No pageserver can read past them.
+  // A record length of 0 means that remote storage has zeros at this position, which no pageserver can read past. Replicas that were
+  // created again at a higher LSN upload such zeros in place of the WAL before their start.
   if ((await readRecordLength(readByte, position, range.segmentBytes)) === 0) return 'No';
   const isWithin = await isWithinRecord(readByte, position, range.segmentBytes);
   return isWithin === undefined ? 'Unknown' : isWithin ? 'No' : 'Yes';

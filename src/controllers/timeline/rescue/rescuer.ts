@@ -43,8 +43,9 @@ export interface RescuerOptions {
 const UNREAD: PageserverReading = { ...NOT_ASKED, answer: { kind: 'Unknown', problem: 'it has not responded yet' } };
 
 /**
- * Plans the rescue of a timeline whose quorum is lost, and performs one step of it in each reconcile. It keeps nothing
- * in memory: each step follows from the object's status, so the rescue's new state is stored before the step is taken.
+ * Plans the rescue of a timeline whose quorum is lost, and performs one step of the rescue in each reconcile. The class keeps nothing in
+ * memory: each step follows from the SafekeeperTimeline's status. So a new state of the rescue is stored there before any step that depends
+ * on it is taken.
  */
 export class Rescuer {
   private readonly options: RescuerOptions;
@@ -161,7 +162,7 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
-        // Only a copy needs a fence.
+        // A restart without a seed makes `restore` copy the survivor. Only such a copy needs a fence, which the cluster's spec may forbid.
         return step.seed === undefined && isFenceForbidden(observed, step.id)
           ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
           : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
@@ -220,9 +221,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. If the baseline shows a second history, the next plan inherits `lostBranches`, so that list
- * is first reduced to the branches that `BranchFacts` also has as lost. The other entries may be wrong: after a crash of the pageserver, a
- * branch looks lost until the pageserver has read up to the branch point again.
+ * The stored plan, as input for the next plan. If the baseline shows a second history, the next plan inherits the stored `lostBranches`. So
+ * in that case this function keeps only the branches that the timeline's `BranchFacts` also list as lost. The other entries may be wrong:
+ * after a crash of the pageserver, a branch looks lost until the pageserver has read up to the branch point again.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -241,7 +242,8 @@ function entryOf(
 ): RescueEntry {
   const { pageserver, ancestry } = input;
   const { foreignTerm, walForeignBytes = 0 } = observed.status.rescue ?? {};
-  // The replicas on which the bytes were counted may have been lost since.
+  // Never report fewer bytes than the stored plan did for the same foreign compute. The replicas on which those bytes were counted may have
+  // been lost since.
   const countedBytes = foreignTerm !== undefined && foreignTerm === plan.foreignTerm?.toString() ? walForeignBytes : 0;
   return {
     ...planEntry(plan),

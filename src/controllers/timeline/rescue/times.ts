@@ -8,7 +8,8 @@ import type { Observed } from '../steps.ts';
 // Finds the wall times that belong to the LSNs of a rescue plan, so that people see which commits are lost.
 
 /**
- * The times that the plan shows, such as that of the last commit it keeps. They are read again if the plan's id or LSN has changed.
+ * The times that the plan shows, such as the time of the last commit that the rescue would keep. The times in the status are reused as long
+ * as the plan's id and LSN stay the same, unless they are incomplete.
  */
 export async function findTimes(
   { cluster, timeline, status, record }: Observed,
@@ -18,7 +19,8 @@ export async function findTimes(
 ): Promise<NonNullable<RescueEntry['times']>> {
   const { pageserver, baseline } = input;
   const { rescue } = status;
-  // An abandoned rescue can have the same id, but its times may be those of an earlier loss.
+  // Reuse only the times of a stored plan (`Planned`). An abandoned rescue can have the same id as this plan, but its times may be those of
+  // an earlier loss.
   const isSame = rescue?.phase === 'Planned' && rescue.id === plan.id && rescue.lsn === formatLsn(plan.lsn);
   const stored = isSame ? rescue.times : undefined;
   if (stored?.pageserverStarted !== undefined && !mayHaveFirstCommit(rescue, plan)) return stored;
@@ -63,8 +65,9 @@ function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: 
 }
 
 /**
- * Whether the plan loses exactly this range of old WAL, which a compute has replaced with new WAL. False if the plan gives up the new WAL,
- * in which case the time of the last lost commit is not known.
+ * Whether the plan loses as many bytes as the replaced span has, and so nothing else. The span is the range of commits that a compute has
+ * overwritten with another history. If only those commits are lost, the span's `untilMs` says when the last of them was seen. If the plan
+ * also gives up that compute's own commits, the time of the last lost commit is not known.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
