@@ -37,8 +37,9 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * Set only if `timeUs` is the pageserver's latest commit time, and is later than the time of the replica's last commit. The pageserver is
-   * then asked a second time, about only the WAL before that commit. This is the latest commit time in that WAL.
+   * The pageserver's latest commit time in the WAL before the replica's last commit. It shows whether the pageserver got `timeUs` from an
+   * earlier record than that commit (see `compareMarks`). Set only if `timeUs` comes from the pageserver, and is later than the time of the
+   * replica's last commit.
    */
   readonly earlierUs?: bigint | undefined;
 }
@@ -63,10 +64,11 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known || 'digest' in read) return 'Unknown';
   // Both values are timestamps from commit records, so the same commit has exactly the same time in both places.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // The times differ. `known` is the pageserver's latest commit time, and `read` is the time of the replica's commit.
+  // The times differ. `known` is the pageserver's latest commit time, and `read` is the time of the replica's last commit.
   // - If the replica's time is later, the pageserver lacks that commit, so the histories differ.
-  // - If the pageserver's time is later, that time may belong to an earlier WAL record, because commit times are not strictly in WAL order.
-  //   `earlierUs` then equals `timeUs`. So the histories are known to differ only if these two fields differ.
+  // - If the pageserver's time is later, both may still have the same WAL, because commit times are not strictly in WAL order: the record
+  //   of a commit at 12:00:02 can precede that of a commit at 12:00:01. The pageserver then reports 12:00:02 both before and after the
+  //   second record, so `earlierUs` equals `timeUs`. The histories are known to differ only if these two fields differ.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
@@ -92,13 +94,16 @@ export interface SharedCommit {
   /** The LSN at which the commit's WAL record begins. */
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
-  /** Set only if the replica has the pageserver's last commit, but the pageserver may have had another history before that commit. */
+  /**
+   * The result of the search for a join. The search is made only if the replica has the pageserver's last commit, and the pageserver's
+   * earlier WAL may still be from another history.
+   */
   readonly join?: Join | undefined;
 }
 
 /**
- * Whether the pageserver has joined a replica's WAL to WAL of another history. If so, the two diverge at `forkLsn`, and the pageserver has
- * only the other history up to `lsn`.
+ * Whether the pageserver has appended a replica's WAL to WAL of an old, different history (see history/joined.ts). If so, the two histories
+ * diverge at `forkLsn`, and up to `lsn` the pageserver is proven to have only the old history.
  */
 export type Join =
   | { readonly kind: 'OneHistory' | 'Unknown' }

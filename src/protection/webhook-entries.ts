@@ -9,7 +9,8 @@ import type { WebhookEntries } from './webhook/registration.ts';
 
 /**
  * The entries that the cluster needs in the webhook's configuration. The cluster gets no entries unless the operator has the permission to
- * change its pods. By granting that permission, an administrator consents to the webhook.
+ * change the cluster's pods, because an administrator consents to the webhook by granting that permission. Returns `Keep`, which leaves the
+ * entries as they are, while it is unknown whether the operator has the permission.
  */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   const { spec, mayChange, budgets, evictionWebhook, identities, nowMs } = evidence;
@@ -17,8 +18,9 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A safekeeper that has a successor (`spec.replace`) must not run again, and only the webhook tells `restore` so. With
-  // `failurePolicy: Fail`, the pod of such a safekeeper is therefore not created without the webhook, even if its template has `restore`.
+  // A safekeeper that has a successor (`spec.replace`) must not run again, and `restore` learns that only from the webhook. So with
+  // `failurePolicy: Fail`, the claim of such a safekeeper is added to `awaitedClaims`. A pod that uses one of these claims cannot be
+  // created while the webhook is down, even if the pod's template already has `restore`.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -39,9 +41,12 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
 }
 
 /**
- * The new claim whose volume the webhook must keep off other safekeepers' nodes, until the new pod is scheduled. Only the operator's own
- * replacements are guarded, not those of `repair --new-disk`. If the scheduler keeps choosing a node that the webhook refuses, the operator
- * can redirect the pod, whereas that command has already exited.
+ * While a safekeeper's volume is being replaced: its new PersistentVolumeClaim, and the other safekeepers' nodes. Until the new pod is
+ * scheduled, the webhook refuses to let the scheduler choose one of those nodes for the claim.
+ *
+ * Only a replacement that the operator has started gets this guard, and not one that a person has started with `repair --new-disk`. The
+ * reason is that the scheduler may keep choosing a refused node, so that the pod stays `Pending`. The operator then has the pod created
+ * again with a node affinity, as soon as a node is free. The command cannot do that, because it has exited by then.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

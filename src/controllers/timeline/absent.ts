@@ -23,7 +23,9 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    // A pod reports its seals without their tenants. So a seal counts only if no pageserver can say whether the tenant's id is right.
+    // A seal suggests that a safekeeper once had this timeline, so that the ids in the SafekeeperTimeline are not mistyped. But a pod
+    // reports only the timeline id of a seal, so the tenant id could still be wrong. A seal therefore counts only if the operator knows no
+    // pageserver that could confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
@@ -43,9 +45,10 @@ export function outcomeIfAbsent(
 }
 
 /**
- * Whether safekeepers have had a timeline that the operator has never seen on any of them. That happens if the SafekeeperTimeline of a lost
- * timeline is deleted and applied again. The pageserver's word alone is not enough, because it also has timelines on which no compute has
- * run yet. So a pod must report a seal, or a person must have agreed to a rescue.
+ * Whether the timeline was once on the safekeepers, although the operator has no memory of seeing it there. That happens if the
+ * SafekeeperTimeline of a lost timeline is deleted and applied again. It is not enough that the pageserver has the timeline, because a
+ * timeline on which no compute has run yet is on the pageserver too. So a pod must also report a seal for the timeline, or a person must
+ * have agreed to a rescue.
  */
 export function wasForgotten(context: ReconcileContext): boolean {
   const { cluster, record, timeline, rescue } = context;

@@ -94,9 +94,9 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * How long a timeline must have been not Ready before the status advises a person to repair its replica inside a pod that may not be
- * restarted. Within this time the restart may become allowed: the operator may restart another safekeeper's pod first, which gives that
- * safekeeper its replicas back.
+ * If a pod may not be restarted, the status can advise a person to repair the replica inside the running pod. It does so only after the
+ * timeline has been not Ready for this long, because the restart may still become allowed. For example, the operator may first restart
+ * another safekeeper's pod, which gives that safekeeper its replicas back.
  */
 const PATIENCE_MS = 3 * 60_000;
 

@@ -21,8 +21,8 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // Ask for every sealed replica, even if the last repair did not include it. A timeline that is deleted or has other members is left out
-    // of later repairs, but the operator still needs the answer for it.
+    // Ask about every sealed replica, even if the pod's last repair did not include this timeline. Once a timeline is known to be deleted
+    // or to have other members, later repairs leave it out. But each reconcile of that timeline still needs the controller's answer.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

@@ -16,8 +16,8 @@ import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * Builds the context of one reconcile from the `TimelineRecord` and the timeline's SafekeeperTimelines. Only the first of `objects` is used
- * for settings, so the caller must sort them with `byPrecedence`. Undefined if the timeline is gone.
+ * Builds the context of one reconcile from the `TimelineRecord` and the timeline's SafekeeperTimelines. `objects` must be sorted with
+ * `byPrecedence`, because only the first object provides the settings. Undefined if the timeline is gone.
  */
 export function contextOf(
   key: ObjectKey,
@@ -92,9 +92,9 @@ function recordOf(
 }
 
 /**
- * The status of the SafekeeperTimeline that is in use. An unreadable status counts as empty, so that the status is written again. A person
- * may have created this object in addition to an object that the operator created. In that case the person's object inherits the past
- * recoveries and the fence from the operator's object.
+ * The status of the first SafekeeperTimeline, which is the one in use. An unreadable status counts as empty, so that the status is written
+ * again. A person may have created this object although the operator had already created one for the timeline. Until the person's object
+ * has a status of its own, it inherits the past recoveries and the fence from the operator's object.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

@@ -63,8 +63,8 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still waits for a person's decision, then an annotation that is present did not name the proposed recovery. Such an
-  // annotation counts as refused, and so as handled.
+  // If the plan still asks for a person's decision although an annotation is set, the annotation's value cannot be a valid approval of the
+  // proposed recovery. The annotation then counts as refused, and so as handled.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
   // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. For a sealed replica, the intact
@@ -87,7 +87,8 @@ export function handledDecisions(
 }
 
 /**
- * Whether the replica that the last status showed as being restored is back, even if the timeline has other problems.
+ * Whether the previous status showed a recovery of a lost replica, and that replica is now back. The timeline may still have other
+ * problems.
  */
 function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica[]): boolean {
   const recipient = before.recovery?.recipient;

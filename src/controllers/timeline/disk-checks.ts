@@ -49,7 +49,7 @@ export async function checkDisks(
   };
   await Promise.all([...observation.values()].map(check));
   // Compare the members' WAL only if every safekeeper has answered the check of its files. A safekeeper that has not answered may have a
-  // hanging disk, and each further request would block one more of its threads.
+  // hanging disk, and each further request would block one more of that safekeeper's threads.
   const haveAllResponded = respondedCount === answersOf(observation).length;
   if (fileRound !== undefined && haveAllResponded) await scrub(context, observation, fileRound, signal);
   clearDamageMarks(context, observation);
@@ -87,9 +87,9 @@ function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext
 }
 
 /**
- * Makes the members of an idle timeline read the end of its WAL from remote storage, if they have offloaded it. Nothing
- * else shows that remote storage still has that WAL. A member counts as damaged only when it fails twice, so that a
- * short outage raises no alarm.
+ * Makes the members of an idle timeline read the end of its WAL from remote storage, if they have offloaded that WAL. Only such a read
+ * shows that remote storage still has the WAL. After a failed read the check is repeated later, and a member counts as damaged only if its
+ * read fails in that second check. So a short outage of remote storage raises no alarm.
  */
 async function readOffloaded(
   { cluster, timeline, tracking, clock }: ReconcileContext,

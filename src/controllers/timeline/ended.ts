@@ -10,8 +10,8 @@ import { recoveryEntry, historyEntryOf } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * After a recovery, the next reconcile reuses the replicas' statuses that the recovery has read, if they are at most this old. That age is
- * acceptable, because the response to a new request can take just as long to arrive.
+ * A recovery reads the replicas' statuses when it ends. The next reconcile reuses those statuses if they are at most this old. A new read
+ * would not be reliably fresher, because its response can take just as long to arrive.
  */
 const READS_AGE_MAX_MS = 2_000;
 
@@ -37,7 +37,8 @@ export function lastReads(
 }
 
 /**
- * Applies the result of a recovery that has ended: its consequences for the next attempt, and its entry in the history.
+ * If the timeline's recovery has ended, notes its result and returns its task. The result goes into the list of past recoveries
+ * (`status.history`), and decides when the next attempt may start.
  */
 export function takeRecoveryResult({
   tracking,

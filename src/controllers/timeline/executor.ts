@@ -122,9 +122,9 @@ export class Executor {
   }
 
   /**
-   * Delays a pull or a migration until the timeline's status shows that it has begun. Write the status first, and then call `start`. The
-   * write fails if the SafekeeperTimeline has changed meanwhile. If the result is disposed without a call of `start`, the pull or migration
-   * never begins.
+   * Holds a prepared pull or migration back, so that the timeline's status can announce it first. Write the status, and then call `start`
+   * on the returned object. If the SafekeeperTimeline has changed meanwhile, the write fails, and `start` must not be called. Disposing the
+   * returned object without a call of `start` drops the pull or migration.
    */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
@@ -185,8 +185,8 @@ export class Executor {
   }
 
   /**
-   * Checks the disks that the plan needs, and prepares the recovery. The checks are costly, so in the mode `Automatic` the timeline first
-   * takes one of the slots that limit concurrent recoveries. In other modes the checks run without a slot.
+   * Checks the safekeepers' disks as the plan asks, and prepares the recovery. The checks are costly, so in the mode `Automatic` they run
+   * only once the timeline has one of the slots that limit concurrent recoveries. In other modes the checks run without a slot.
    */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);

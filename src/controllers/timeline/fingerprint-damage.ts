@@ -50,7 +50,8 @@ export async function findDamaged(
 
 /**
  * Whether a segment in `window` begins with zeros. Valid WAL never does, so the safekeeper must have lost the file and created it again.
- * This check needs neither the safekeeper's WAL port, as verifying checksums does, nor a third replica to compare with.
+ * This check works where the other two checks for damage do not: `checkWindow` needs the safekeeper's WAL port, and `isOutvoted` needs two
+ * other replicas.
  */
 async function hasZeroedFile(
   { cluster, timeline }: ReconcileContext,

@@ -9,8 +9,7 @@ import { keeps } from '../../recovery/compare-wal.ts';
 import { findDamaged } from './fingerprint-damage.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Has the safekeepers hash parts of their WAL, to tell histories apart ("The fingerprint" in
-// docs/internals/histories.md).
+// Asks the safekeepers for digests of parts of their WAL, to tell histories apart ("The fingerprint" in docs/internals/histories.md).
 
 /**
  * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. A safekeeper that fails to hash WAL on its own disk is

@@ -137,8 +137,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * For a timeline that is older than what this operator process knows of it: the members that may have had a replica earlier. These are
- * all current members, except those that report the timeline as deleted.
+ * The members that may have had a replica before this operator process first read the timeline. The process cannot know which members did,
+ * so it assumes all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -147,8 +147,9 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that have the timeline or may have it, for comparison with `spec.members`. If `spec.members` omits one of them, the list
- * may be wrong. The operator then doubts the list until the omitted safekeeper reports that it does not have the timeline.
+ * For a timeline with `spec.members` and without generations: the safekeepers that have a replica, or that had one and do not respond now.
+ * If `spec.members` omits one of these safekeepers, the list may be wrong. The operator then doubts the list until the omitted safekeeper
+ * reports that it does not have the timeline.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -217,9 +218,11 @@ function verdictOf(
 }
 
 /**
- * Whether the timeline's pause and `recovery.mode` let the operator restart a pod for this timeline. In a repair, `restore` raises a fence
- * without asking for approval. So a restart for a repair is allowed only if the operator itself could raise a fence. A restart for a rescue
- * is allowed whenever the rescue is allowed. The storm brake and leadership are checked later, at the restart.
+ * Whether the operator may restart a pod for this timeline, judging only by a pause and by `recovery.mode`. The storm brake and leadership
+ * are checked when the pod is about to be restarted.
+ * - During a rescue, the restart is allowed whenever the rescue itself is allowed.
+ * - Otherwise the restart is for a repair, in which `restore` raises a fence without asking for approval. So the restart is allowed only if
+ *   the operator would be allowed to raise a fence itself.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
@@ -236,7 +239,8 @@ function isWorthReporting(
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
     // Report `MembersUnknown` only when every safekeeper has responded. A safekeeper whose pod is still running `restore` counts as having
-    // responded. Its `restore` may be waiting for a person to name this timeline's members, and without the report nobody would do that.
+    // responded, because `restore` may be waiting for a person to name this timeline's members. If the report waited for that safekeeper,
+    // nobody would ever be asked to name them.
     const isAllSeen =
       cluster.memberIds !== undefined &&
       cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));

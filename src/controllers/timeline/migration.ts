@@ -110,9 +110,9 @@ async function isReachable(
 }
 
 /**
- * Why the new member cannot take the timeline now. If the migration began anyway, it would get stuck halfway, in the joint configuration,
- * where commits need a majority of the new members too. And if the copy filled the new member's disk, that safekeeper's other timelines
- * would stop.
+ * Why the new member cannot take the timeline now; undefined if it can. If the migration began anyway, it would get stuck halfway, in the
+ * joint configuration, where commits need a majority of the new members too. Free space is checked because a copy that fills the new
+ * member's disk would stop that safekeeper's other timelines.
  */
 async function migrationBlocker(
   { cluster, observation, clock }: Observed,

@@ -29,7 +29,7 @@ export interface ObjectsOptions {
 }
 
 const KEPT_AFTER_HEALING_MS = 24 * 60 * 60_000;
-/** How many more scans must pass before the object of a deleted timeline is removed. */
+/** The SafekeeperTimeline of a deleted timeline is removed only after the timeline has been gone for this many scans. */
 const CONFIRMING_SCANS = 2;
 
 const ACTIVE: readonly ConditionType[] = ['Reconciling', 'Stalled', 'Paused'];

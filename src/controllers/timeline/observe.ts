@@ -81,9 +81,9 @@ async function read(
 }
 
 /**
- * Reads the replicas of a previously healthy timeline again if one reports the compute as `Streaming`, and another only as `Connected`.
- * That may be a false alarm: the replicas are not read at the same instant, and the compute may have begun to stream in between. All
- * replicas are read again, because one that was left out would seem to lag behind the rest.
+ * Reads the replicas of a previously healthy timeline again if one reports the compute as `Streaming`, and another only as `Connected`. The
+ * second replica then seems to get no WAL, but that may be a false alarm: the replicas are not read at the same instant, and the compute
+ * may have begun to stream in between. All replicas are read again, because one that was left out would seem to lag behind the rest.
  */
 async function withStartedCompute(
   context: ReconcileContext,
@@ -125,9 +125,9 @@ async function withSurvivorLast(
 }
 
 /**
- * The pageserver's last known position. If a rescue is planned, the result also has the pageserver's position as stored in the rescue's
- * plan, so that callers can tell whether the pageserver has advanced since. After a restart of the operator, the stored position is used as
- * the current position until the pageserver has been read.
+ * The pageserver's last known position. If a rescue without a survivor is planned, the result's `shortfall` also has the position that the
+ * pageserver had when the plan was made. Comparing the two positions shows whether the pageserver has advanced since. After a restart of
+ * the operator, the position from the plan stands in for the current position until the pageserver has been read.
  */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
@@ -175,9 +175,10 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Adds `shortfall` to the pageserver's position. That mark means that no replica has the WAL which the pageserver must read next. Normally
- * the mark ends when the pageserver advances, because a compute must then have sent the missing WAL to a replica. But while a rescue
- * creates seeds, the rescue itself may make the pageserver advance. So this function moves the mark along with the pageserver.
+ * Sets `shortfall` to the pageserver's current position, which says that no replica has the WAL that the pageserver must read next.
+ * Normally `shortfall` keeps the position at which the loss was found. If the pageserver advances past that position, a compute must have
+ * sent the missing WAL to a replica. But while a rescue creates seeds, the rescue itself may make the pageserver advance. `shortfall` then
+ * has to move along, so that the advance is not mistaken for a compute's work.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -290,8 +291,9 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers each safekeeper's response, and since when that response has been unchanged. A problem may have been noticed before this read.
- * So the start time of a lost replica is taken from the `TimelineRecord`, and the start time of an unreachable safekeeper from the scans.
+ * Remembers each safekeeper's response, and since when that response has been unchanged. The operator may have noticed a problem before
+ * this read. So the time since when a replica is lost comes from the `TimelineRecord`, and the time since when a safekeeper is unreachable
+ * comes from the scans.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

@@ -114,19 +114,24 @@ async function compare(
   const latestUs = await lastCommitTime(context, position, signal);
   const wal = walOf(context, { id, status }, signal);
   if (latestUs !== undefined) return await compareLastCommit(context, wal, position, latestUs, signal);
-  // The pageserver has no commit to compare yet. Its history still differs if its position lies inside one of the replica's WAL records.
+  // The pageserver reports no commit to compare with. The histories are still known to differ if the pageserver's position lies inside one
+  // of the replica's WAL records.
   return (await splitsRecord(wal, position)) ? { continuity: 'No', lsn: position, askedLsn: position } : undefined;
 }
 
-/** The comparisons of the last reconcile, and those of this one. */
+/**
+ * Cached results of comparisons with the pageserver: `before` has those of the previous reconcile, and `found` collects those of this one.
+ */
 interface Cache {
   readonly before: ReadonlyMap<string, SharedCommit> | undefined;
   readonly found: Map<string, SharedCommit>;
 }
 
 /**
- * For a replica that has the pageserver's last commit: whether the pageserver had another history before it. Undefined if nothing suggests
- * that. Further WAL cannot change the answer, so it is kept until the pageserver restarts.
+ * Checks whether the pageserver has appended this replica's WAL to WAL of another history (see domain/history/joined.ts). `last` is the
+ * comparison of the replica with the pageserver's last commit. Undefined unless the replica has that commit, is not known to be damaged,
+ * and may have left a known history before the commit. WAL that is written later cannot change the result, so the result is cached until
+ * the pageserver restarts, or the replica's start, its last term or its possible forks change.
  */
 async function checkJoin(
   context: ReconcileContext,
@@ -190,7 +195,8 @@ function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinP
   const timeAt = async (position: Lsn) => {
     if (times.has(position)) return times.get(position);
     const { status, lastCommitUs } = (await askPageserver(asking, position, signal)) ?? {};
-    // An error must not pass for "no commit", because the search would then find a commit where there is none.
+    // Throw on an error response, instead of treating it as "no commit". The search takes every change of the reported time for a commit,
+    // so it would otherwise find a commit where there is none.
     if (lastCommitUs === undefined && status !== NO_COMMIT_STATUS)
       throw new Failure('UnexpectedAnswer', `the pageserver has responded with status ${status}`);
     times.set(position, lastCommitUs);

@@ -49,7 +49,10 @@ export async function checkPageserverHistory(
   return ingested;
 }
 
-/** False if a record begins at `position` on any of the replicas. Undefined if no replica proves either. */
+/**
+ * Whether `position` lies inside a WAL record on the replicas `ids`. False if a record begins at `position` on any of them. Undefined if no
+ * replica gives a reliable answer.
+ */
 async function splitsRecordOn(
   context: ReconcileContext,
   ids: readonly SafekeeperId[],

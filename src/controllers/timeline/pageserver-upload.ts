@@ -14,7 +14,8 @@ export function judgeUpload({ cluster, record, timeline, observation }: Observed
   const ingested = positions?.ingested(timeline);
   const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
   if (positions === undefined || ingested === undefined || !dependsOnMemory(starts, ingested)) return undefined;
-  // The safekeepers' statuses show neither the upload that ends this state, nor a crash of the pageserver.
+  // Ask the pageserver again, and reconcile the timeline if the uploaded LSN has changed. The safekeepers' statuses would show neither that
+  // the pageserver has uploaded the WAL, nor that it has crashed.
   positions.read(
     timeline,
     () => positions.ingested(timeline)?.uploadedLsn !== ingested.uploadedLsn && cluster.enqueue(record, 'user'),

@@ -57,7 +57,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
-    // The safekeepers whose list of timelines has not been read yet. Do not wait for one whose last known list was empty.
+    // The safekeepers whose list of timelines has not been read yet, so that they may still turn out to be members. A safekeeper whose last
+    // known list was empty is left out, so that no timeline waits for it.
     unlisted: [...safekeepers.keys()].filter(
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),

@@ -18,12 +18,12 @@ export interface TimelineReconcilerOptions
   extends ReporterOptions,
     UnmanagedObjectsOptions,
     Omit<ExecutorOptions, 'metrics'> {
-  /** Called when a cluster's table has changed. */
+  /** Called when a reconcile has changed what the cluster's `TimelineTable` says about a timeline. */
   readonly onChanged: (cluster: ObjectKey, hasLostRedundancy: boolean) => void;
 }
 
 /**
- * Reconciles every timeline, with or without an object. A reconcile is short; recoveries and migrations run in the
+ * Reconciles every timeline, whether or not it has a SafekeeperTimeline. A reconcile is short; recoveries and migrations run in the
  * background.
  */
 export class TimelineReconciler {

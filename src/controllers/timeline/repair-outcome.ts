@@ -87,7 +87,10 @@ function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): bool
   return reason === 'ReplicaSealed' ? kind === 'Wait' : brakeOf(context) === undefined;
 }
 
-/** The outcome if commits need the bad replica, because another member gets no WAL. */
+/**
+ * The outcome if the pod of the bad replica (`id`) must not be restarted, because commits would stop meanwhile. That is the case if the
+ * compute still streams to the bad replica, and another member that is needed for a majority gets no WAL. Otherwise undefined.
+ */
 function heldByMember(
   context: Observed,
   { members, replicas }: Planned,

@@ -62,16 +62,17 @@ function learnMigration(
 
 /**
  * The safekeepers from which the timeline has begun to migrate away. An earlier operator process may have begun a migration without storing
- * that fact. So the result also has each former member whose successor is already a member. The operator then requests that migration
- * again, because the request makes the storage controller tell the computes the new members.
+ * that fact. So the result also includes each former member whose successor is already a member. The operator then requests the migration
+ * of that former member again, because the computes may not know the new members yet, and the request makes the storage controller tell
+ * them.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // Whether the safekeeper may have been a member before. If the earlier members are unknown, the generation tells: a timeline with
-  // generation 1 has never been migrated.
+  // Whether the safekeeper may have been a member before. If the earlier members are unknown, any safekeeper may have been one, unless the
+  // timeline has generation 1, and so has never been migrated.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>
@@ -104,8 +105,8 @@ export function replacementEntry(
 
 /**
  * The value of `neon.safekeepers` for the compute, built from the addresses that the safekeepers advertise. A safekeeper's address is known
- * only while a compute is connected to that safekeeper. An unknown address is guessed if all known addresses are the safekeeper's host name
- * with one common port. Otherwise the value has a placeholder for a person to fill in.
+ * only while a compute is connected to that safekeeper. If every known address consists of its safekeeper's host name and the same port, an
+ * unknown address is assumed to follow that pattern. Otherwise the value has a placeholder for a person to fill in.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

@@ -44,9 +44,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before repeating a status write that the API server has refused. The wait is `each` ms times the number of timelines
- * being worked on, so that the whole cluster repeats about one write a second. It stays between `min` and `max`, and people see an outdated
- * status meanwhile.
+ * How long to wait before repeating a status write that the API server has refused. People see an outdated status meanwhile. The wait is
+ * `each` ms times the number of timelines being worked on, so that the whole cluster repeats about one write a second. But the wait is
+ * never shorter than `min` or longer than `max`.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
@@ -177,7 +177,7 @@ export class Reporter {
     this.announce(about, correlation(context), events, `Timeline ${record.name.key}: `);
   }
 
-  /** Sends the events. Without an object they are only logged and counted. */
+  /** Logs and counts the events, and records them as Kubernetes events on `object`, if one is given. */
   private announce(
     object: KubeObject | undefined,
     fields: object,

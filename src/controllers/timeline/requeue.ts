@@ -8,8 +8,8 @@ import type { Judged, ReconcileContext } from './steps.ts';
 /** The interval between reconciles while something is in progress. */
 export const PROGRESS_INTERVAL_MS = 5_000;
 /**
- * The interval between reconciles while only a person can change anything, or while something else will enqueue the
- * timeline.
+ * The interval between reconciles when frequent ones would be useless: either the timeline waits for a person, or it will be enqueued
+ * anyway when its wait ends.
  */
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
@@ -110,7 +110,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      // Do not apply the minimum delay to the retry of a failed recovery. That retry must come very soon while commits wait.
+      // Do not apply the minimum delay to the retry of a failed recovery. A compute's commits may be waiting for that recovery, and the
+      // retry must then come very soon.
       const waitMs = Math.max(
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
@@ -121,8 +122,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // Check a hollow replica often, because a compute may be sending it the missing WAL. In that case the status must not ask people to
-      // stop the safekeeper.
+      // Check a hollow replica often, because a compute may begin to send it the missing WAL. From then on, the status must no longer ask
+      // people to stop the safekeeper.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':

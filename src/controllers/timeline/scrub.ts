@@ -20,9 +20,9 @@ const TIMEOUT_MS = 20_000;
 /**
  * Compares some segments between the members, different segments in each `round`, and marks members with wrong bytes as damaged.
  *
- * A marked member no longer counts as a witness, so marking stops where a repair would have too few witnesses. Another member with wrong
- * bytes then stays unmarked until a marked member is repaired. The unmarked member is a safe witness: it still reports correctly where its
- * WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
+ * A marked member no longer counts as a witness. So only as many members are marked as still leave enough witnesses for a repair: one of
+ * three, for example. A second member with wrong bytes stays unmarked until the first is repaired. That second member is a safe witness: it
+ * still reports correctly where its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
  */
 export async function scrub(
   context: ReconcileContext,

@@ -17,7 +17,7 @@ export interface CurrentObjects {
   cluster(key: ObjectKey, signal: AbortSignal): Promise<SafekeeperCluster | undefined>;
 }
 
-/** The objects that a recovery was decided on. */
+/** The SafekeeperTimeline and the SafekeeperCluster as they were when the operator decided on a recovery. */
 export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
   readonly cluster: Pick<ClusterRuntime, 'key' | 'uid' | 'spec'>;
 };

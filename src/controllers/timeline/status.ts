@@ -139,7 +139,7 @@ function outcomeEntries(
   };
 }
 
-/** Whether the stored positions are at least `ageMs` old, and there have been commits since. */
+/** Whether some replica's commit position has changed since the status `before` was written, and the stored one is at least `ageMs` old. */
 export function arePositionsOutdated(
   before: SafekeeperTimelineStatus,
   after: SafekeeperTimelineStatus,
@@ -155,8 +155,9 @@ export function arePositionsOutdated(
 }
 
 /**
- * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone are not enough. With
- * `isTransientProgress`, changes of progress are ignored too.
+ * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone are not enough. `isTransientProgress` says
+ * that the timeline is in a stage that will soon pass, such as a short wait in the queue. Changes of `state`, and of the reason of the
+ * condition `Reconciling`, are then ignored too.
  */
 export function needsStatusUpdate(
   before: SafekeeperTimelineStatus,
@@ -249,7 +250,7 @@ const OUTCOMES = {
   Failed: 'Failed',
 } as const;
 
-/** The history entry for a recovery that has ended; undefined if the recovery had not really started. */
+/** The entry in `status.history` for a recovery that has ended. Undefined if the recovery did not get its turn in time (`Overtaken`). */
 export function historyEntryOf(task: RecoveryTask, wallTimeMs: number): HistoryEntry | undefined {
   const { intent, donor, result, startedAtMs } = task;
   if (result === undefined || result.kind === 'Overtaken') return undefined;
@@ -269,8 +270,8 @@ export function historyEntryOf(task: RecoveryTask, wallTimeMs: number): HistoryE
 }
 
 /**
- * The status entry of a failed attempt. The time of the next attempt comes from the plan, which shortens the backoff
- * while commits wait.
+ * The entry `status.recovery` after a failed attempt. The time of the next attempt comes from the plan, because the plan shortens the
+ * backoff if a compute's commits are waiting for the recovery.
  */
 function failedEntry(failed: FailedRecovery | undefined, plan: Plan): RecoveryEntry | undefined {
   if (failed === undefined) return undefined;

@@ -130,7 +130,7 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /** Time in ms since the timeline ceased to exist, or since it began to wait for its current reason. */
+  /** Time in ms for which the timeline has been gone (`isGone`), or else for which it has had the same reason to wait (`held`). */
   readonly waitedMs: number;
 }
 

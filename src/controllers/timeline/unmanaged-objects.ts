@@ -30,7 +30,7 @@ const COLLECTION_TIMEOUT_MS = 60_000;
 export class UnmanagedObjects {
   private readonly options: UnmanagedObjectsOptions;
   private readonly reporter: Reporter;
-  /** Monotonic time in ms since when objects have been waiting for their cluster. */
+  /** For each cluster that is missing or not scanned yet: the monotonic time in ms at which an object first had to wait for it. */
   private readonly awaited = new Map<ObjectKey, number>();
 
   constructor(options: UnmanagedObjectsOptions, reporter: Reporter) {

@@ -23,8 +23,8 @@ import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
   /**
-   * The LSN that every member knew to be committed, even if a member has forgotten that in a restart since. 0 until the operator has seen
-   * the timeline on all members.
+   * Every member has known that the WAL up to this LSN is committed. A member may forget its latest commit position in a restart, but that
+   * does not lower this value. 0 until the operator has seen the timeline on all members.
    */
   readonly commitLsn: Lsn;
   /**
@@ -37,8 +37,8 @@ export interface Baseline extends History {
   /** The id of the last rescue. That rescue chose this history. */
   readonly rescue?: string | undefined;
   /**
-   * How many bytes of known commits were replaced when Neon went on with this history without a rescue. Cleared when a
-   * person accepts that loss.
+   * Set if Neon has switched to this history by itself, without a rescue: how many bytes of committed WAL of the previous history were lost
+   * in the switch. Cleared when a person accepts that loss.
    */
   readonly replacedBytes?: bigint | undefined;
   /**
@@ -63,11 +63,15 @@ export interface Baseline extends History {
    */
   readonly resumedTerm?: Term | undefined;
   /**
-   * How far the WAL that rescues have given up is known to reach. Safekeepers may still have a `peer_horizon_lsn` from that WAL. The field
-   * becomes 0 once newer values have replaced those. If it is absent after a rescue, old values may still be there.
+   * The furthest known end of the WAL that rescues have given up. Safekeepers may still report a `peer_horizon_lsn` that refers to that
+   * WAL. The field becomes 0 once every member reports a `peer_horizon_lsn` from the WAL after the rescue. If the field is absent after a
+   * rescue, the safekeepers' values may still be outdated.
    */
   readonly oldHorizonLsn?: Lsn | undefined;
-  /** An LSN after `endLsn` that the pageserver reported while members were unreachable. Cleared once a replica reaches it. */
+  /**
+   * A committed LSN after `endLsn` that no responding replica reaches, such as the pageserver's position. It is stored while some members
+   * are unreachable, so that their WAL can be compared with it when they return. Cleared once a replica reaches the LSN.
+   */
   readonly owedLsn?: Lsn | undefined;
   /**
    * Which commits are lost or in doubt. It is set together with `replacedBytes` or `conflict`, so that a rescue plan can say when those
@@ -80,8 +84,8 @@ export interface Baseline extends History {
    */
   readonly shardsAgreeLsn?: Lsn | undefined;
   /**
-   * Set if the pageserver has joined two histories, so that its data is corrupt. Up to this LSN it is proven to have only the older one.
-   * No rescue can repair such a timeline.
+   * Set if the pageserver has appended WAL of a new history to WAL of an old one, so that its data is corrupt (see joined.ts). Up to this
+   * LSN the pageserver is proven to have only the old history. No rescue can repair such a timeline.
    */
   readonly joinedLsn?: Lsn | undefined;
 }
@@ -108,8 +112,12 @@ export function baselineFrom(log: Log, readAtMs: number): Baseline {
 }
 
 /**
- * Forgets what "all members" had committed, if the operator has seen only one or two members, and a further safekeeper turns up. The
- * operator may have been installed while that safekeeper's pod did not exist. Its replica then merely lags, and has lost nothing.
+ * Resets `commitLsn`, the LSN that all members had committed, if the operator has seen only one or two members (`seen`), and a further
+ * safekeeper turns up in `now`.
+ *
+ * Say that the operator was installed while the pod of safekeeper 3 did not exist. It then took safekeepers 1 and 2 for all members, and
+ * stored their commit position. When safekeeper 3 turns up, its replica may end before that position although it merely lags, and has lost
+ * nothing.
  */
 export function withFurtherMembers(
   baseline: Baseline,
@@ -139,15 +147,17 @@ export function followPageserver(
     log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  // A log that begins after the baseline's start usually means that the timeline has begun again. Ignore such a log if the pageserver is
-  // known to have different WAL: after a crash, the pageserver may have returned to the earlier history.
+  // A log that begins after the baseline's start usually means that a compute has begun the timeline again, so the baseline follows that
+  // log. But ignore the log if the pageserver is known to have different WAL: a crash may have taken the pageserver back to the history
+  // from before the new beginning.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // `replacedBytes` usually counts only WAL between the baseline's start and its end. But the WAL of the new history (`next`) may end
-  // before the baseline's start. The WAL in that gap is then counted as well, except for the part that the pageserver still has.
+  // `replacedBytes` usually counts only WAL between the baseline's start and its end. But say that the baseline starts at 0/500, and the
+  // WAL of the new history (`next`) ends at 0/300. The WAL from 0/300 to 0/500 is then counted as well, except for the part that the
+  // pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
     (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
@@ -162,18 +172,20 @@ export function followPageserver(
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
   const { fromLsn, untilLsn } = replacedSpan;
-  // If the replaced commits begin where the two histories diverge, one of the histories may still have them. Count only the commits after
-  // the end of both.
+  // If the replaced commits begin exactly where the two histories diverge, one of the two histories may still contain those commits. So
+  // count only the commits that lie after the end of the longer history.
   const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
   return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }
 
 /**
  * Whether `log` contradicts the baseline but can be ignored, because the pageserver follows the baseline. The proof is another replica that
- * agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log` diverges.
+ * agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log` diverges, because
+ * both histories have the commits before that LSN.
  *
- * `log` may contain the same commit, if a compute was elected again on an old disk and has sent its WAL a second time. In that case `log`
- * is ignored only if its last term is not later than the other replica's, because the compute can go on only in the later term.
+ * `log` may contain the pageserver's last commit too, if a compute was elected again on an old disk and has sent its WAL a second time. The
+ * compute can go on only in the later of its two terms. So `log` is then ignored only if its last term is not later than the other
+ * replica's.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -186,9 +198,10 @@ function isSuperseded(
 }
 
 /**
- * Notes in the baseline that commits were lost before the operator first saw the timeline. By that time, a compute may already have begun
- * the timeline again on empty replicas, so that only an old disk still has the lost commits. Without the note, the operator would repair
- * the old disk's replica as if it merely lagged.
+ * Notes in the baseline that commits were lost before the operator first saw the timeline. Say that a compute began the timeline again on
+ * empty replicas at 0/300, and the operator made its first baseline from those replicas. Then an old disk returns, whose WAL begins at
+ * 0/100 and ends at 0/400. Only that disk has the lost commits after 0/300. Without the note, the operator would repair the disk's replica
+ * as if it merely lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -204,9 +217,12 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
 
 /**
  * Extends the baseline to the pageserver's position when all replicas are behind the pageserver. For that, the operator has to know which
- * terms wrote the missing WAL. A compute that has been running since before the loss provides these terms, by writing its term history into
- * every replica that it reaches. The term of such a compute begins after the end of every replica's WAL. The term of a compute that was
- * started after the loss would begin within the replicas' WAL.
+ * terms wrote the missing WAL. A compute that has been running since before the loss knows these terms, and writes its term history into
+ * every replica that it reaches.
+ *
+ * The operator recognizes such a compute by where its term begins. Say that all replicas end at 0/300. A compute that was started after the
+ * loss was elected on these replicas, so its term begins at 0/300 or earlier. A term that begins at 0/380 must therefore belong to a
+ * compute from before the loss.
  */
 export function extendByCompute(
   known: Baseline | undefined,
@@ -247,8 +263,9 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 }
 
 /**
- * Updates `replacedEndLsn`, which says up to where remote storage may have WAL of a history that was given up. The field stays set after
- * a person has accepted the loss, because the old segments stay in remote storage.
+ * Updates `replacedEndLsn`, which says up to where remote storage may have WAL of a history that was given up. The field stays set after a
+ * person has accepted the loss, because that history's segments stay in remote storage. `givenUpLsn` is the end of any uploaded WAL that a
+ * running rescue gives up.
  */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
@@ -283,8 +300,8 @@ export function withReplacedSpan(before: Baseline | undefined, next: Baseline): 
 }
 
 /**
- * Wall time at which the operator first saw the baseline's highest commit. That time is stored only in a fingerprint that ends at this
- * commit. Without such a fingerprint, the time of the last read is returned.
+ * Wall time at which the operator first saw the baseline's highest commit. The baseline has no field for that time, but its fingerprint has
+ * the time if the fingerprint ends at that commit. Otherwise the time of the operator's last read is returned.
  */
 export function lastCommitSeenMs({ fingerprint, endLsn, readAtMs }: Baseline): number {
   return fingerprint?.lsn === endLsn ? fingerprint.readAtMs : readAtMs;

@@ -2,9 +2,11 @@ import type { Continuity, Join } from '../fingerprint.ts';
 import { type Lsn, lsn } from '../lsn.ts';
 import type { Ingested } from './ingested.ts';
 
-// Finds out whether the pageserver has joined two histories, and where ("Joined histories" in docs/internals/histories.md).
+// Finds out whether the pageserver has joined two histories, and where ("Joined histories" in docs/internals/histories.md). The search
+// compares the pageserver with one replica, which has the pageserver's last commit. In this file, the *new* history is the replica's, and
+// the *old* history is the one that the pageserver may have read before. The *fork* is the LSN at which the two would diverge.
 
-/** The questions that the search can ask. Each one rejects if it gets no response. */
+/** The questions that the search asks the pageserver and the replica. Each function rejects if it gets no response. */
 export interface JoinProbe {
   /** The time of the pageserver's last commit up to `position`; undefined if it has no commit there. */
   readonly timeAt: (position: Lsn) => Promise<bigint | undefined>;
@@ -17,7 +19,10 @@ export interface JoinProbe {
 /** WAL records begin and end at multiples of this. */
 const ALIGNMENT = 8n;
 
-/** Whether the pageserver has joined the replica's WAL to another history that diverges at one of `forks`, which are sorted. */
+/**
+ * Whether the pageserver has appended the replica's WAL to WAL of another history. `forks` are the LSNs at which the two histories may
+ * diverge, lowest first. The first join that is found is returned.
+ */
 export async function searchJoin(
   probe: JoinProbe,
   forks: readonly Lsn[],
@@ -28,7 +33,8 @@ export async function searchJoin(
     const join = await findJoin(probe, forkLsn, lowestLsn);
     if (join.kind === 'Unknown') result = join;
     if (join.kind !== 'Joined') continue;
-    // Only the first shard reports commits. Another shard may have had less of the old history, or none.
+    // With several shards, only the WAL up to the fork counts as sound. The commits that were found are those of the first shard, because
+    // no other shard reports commits. Another shard may have switched to the new history earlier, even at the fork itself.
     if (isSharded === true || join.lsn === forkLsn) return { kind: 'Joined', forkLsn, lsn: forkLsn };
     return { kind: 'Joined', forkLsn, lsn: await findLastOldCommit(probe, join.lsn, lowestLsn) };
   }
@@ -36,9 +42,10 @@ export async function searchJoin(
 }
 
 /**
- * Compares the pageserver's first commit after `forkLsn` with a replica that has the pageserver's last commit before `position`. If the
- * pageserver has only the replica's history, then that first commit is also the replica's first. The result's `lsn` is the end of the old
- * history's first commit, or `forkLsn` if that history has none.
+ * Checks one fork for a join. `position` is the pageserver's position. If the pageserver has only the replica's history, then both have the
+ * same first commit after `forkLsn`. So there is a join in two cases:
+ * - The replica lacks the pageserver's first commit, which must then be from the old history. The result's `lsn` is the end of that commit.
+ * - The replica has an earlier commit after the fork, which the pageserver lacks. The result's `lsn` is `forkLsn`.
  */
 async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<Join> {
   const firstLsn = await firstCommitAfter(probe, alignDown(forkLsn), position);
@@ -46,15 +53,17 @@ async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<
   const first = await probe.hasCommit(firstLsn);
   if (first.continuity === 'Unknown') return { kind: 'Unknown' };
   if (first.continuity === 'No') return { kind: 'Joined', forkLsn, lsn: firstLsn };
-  // The old history had no commit after the fork. It may still have had other records, in whose place the replica has a commit.
+  // The replica has the pageserver's first commit, so the pageserver has read no commit of an old history after the fork. But it may have
+  // read other records of an old history. If the replica has a commit in place of those records, the pageserver has skipped that commit.
   const skippedUs = await probe.replicaTimeBetween(forkLsn, first.lsn);
   const isSkipped = skippedUs !== undefined && skippedUs > ((await probe.timeAt(alignDown(forkLsn))) ?? 0n);
   return isSkipped ? { kind: 'Joined', forkLsn, lsn: forkLsn } : { kind: 'OneHistory' };
 }
 
 /**
- * The end of the old history's last commit in the pageserver, given `oldLsn`, a position that is still in the old history. A commit is
- * proven to be old if the replica lacks it. A commit that cannot be compared counts as new, so the result is never after the join.
+ * Finds by bisection where the pageserver's last commit of the old history ends. The search runs from `oldLsn`, which is known to lie in
+ * the old history, to the pageserver's `position`. A commit is proven to belong to the old history if the replica lacks it. A commit that
+ * cannot be compared counts as part of the new history, so the result may be too early, but is never after the join.
  */
 async function findLastOldCommit(probe: JoinProbe, oldLsn: Lsn, position: Lsn): Promise<Lsn> {
   let [low, high] = [alignDown(oldLsn), alignDown(position)];
@@ -67,7 +76,10 @@ async function findLastOldCommit(probe: JoinProbe, oldLsn: Lsn, position: Lsn): 
   return low;
 }
 
-/** Where the pageserver's first commit after `fromLsn` ends. The time of its last commit changes there, and nowhere before. */
+/**
+ * The LSN at which the pageserver's first commit after `fromLsn` ends; undefined if there is no commit up to `untilLsn`. `timeAt` returns
+ * the same time for every LSN from `fromLsn` until that commit ends. So a bisection finds the first LSN with a different time.
+ */
 async function firstCommitAfter({ timeAt }: JoinProbe, fromLsn: Lsn, untilLsn: Lsn): Promise<Lsn | undefined> {
   const beforeUs = await timeAt(fromLsn);
   let [low, high] = [fromLsn, alignDown(untilLsn)];

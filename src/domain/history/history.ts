@@ -56,8 +56,8 @@ export interface Relation {
  */
 export const PAGE_HEADER_BYTES_MAX = 40n;
 /**
- * How many terms a history keeps. The number is small, because each term costs memory for every timeline. A log that
- * diverged before the oldest kept term is still recognized, by the term of its last record.
+ * How many terms a history keeps. The number is small, because each term costs memory for every timeline. If a log diverged from the
+ * history before the oldest kept term, the term of the log's last record still shows that the log differs.
  */
 export const TERMS_MAX = 4;
 
@@ -94,7 +94,8 @@ export interface Fork {
 }
 
 /**
- * Where the log diverges from the history. Undefined unless both begin at the same LSN, and the log's differing WAL is committed.
+ * Where the log diverges from the history. Undefined unless both begin at the same LSN, and the log's differing WAL is committed. In the
+ * result, `own` describes the history, and `other` the log.
  */
 export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
@@ -152,8 +153,9 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
 }
 
 /**
- * Of several logs that contradict each other, the log that the pageserver follows: the one whose WAL begins at the highest LSN. Among
- * logs with the same beginning, the later last term wins, and then the longer WAL.
+ * Picks the log that the pageserver follows, from logs that may contradict each other. That is the log whose WAL begins at the highest LSN,
+ * because a timeline that is begun again starts at a higher LSN than before. Among logs with the same beginning, the later last term wins,
+ * and then the longer WAL.
  */
 export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefined {
   const order = (a: Each, b: Each) =>
@@ -190,7 +192,10 @@ export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: Log): boolea
   return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
 }
 
-/** Whether this is a rescue's relay. It claims to have committed all WAL in remote storage, which may end within a record. */
+/**
+ * Whether the log is a relay: a rescue's temporary replica through which the pageserver reads WAL from remote storage. A relay reports all
+ * of that WAL as committed, although the WAL may end in the middle of a record.
+ */
 export function isRelay(log: Log): boolean {
   return log.flushLsn > log.timelineStartLsn && !hasWal(log);
 }
@@ -204,10 +209,12 @@ function beginOf({ termHistory }: Log): Lsn {
 }
 
 /**
- * The log's term history, corrected for a replica that the command `snapshot` has rebuilt from remote storage. Remote storage has no term
- * history, so `snapshot` attributes all WAL to the last term that wrote any of it. A log counts as rebuilt if its first term is
- * at least the last term of `history`, and its next term is high enough to come from a fence. Its first entry is then replaced with the
- * terms that `history` has for that WAL.
+ * The log's term history, corrected if the command `snapshot` has rebuilt the replica from remote storage. Remote storage has no term
+ * history, so `snapshot` attributes all WAL to the last term that wrote any of it. Say that term 5 wrote from 0/100, and term 7 from 0/300.
+ * The rebuilt replica then reports only term 7, from 0/100. This function replaces that first entry with the terms that `history` has for
+ * the same WAL.
+ *
+ * A log counts as rebuilt if its first term is at least the last term of `history`, and its next term is high enough to come from a fence.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -230,8 +237,8 @@ function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, shared
 }
 
 /**
- * The first LSN before `endLsn` at which the two term histories name different terms as the writer of the WAL. `terms` may lack its
- * oldest entries.
+ * The first LSN before `endLsn` at which the two term histories name different terms as the writer of the WAL. `terms` belongs to a
+ * `History`, and so may lack its oldest entries. `own` is the term history of the log that is compared with it.
  */
 function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | undefined {
   const [first] = terms;

@@ -4,7 +4,7 @@ import { type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 
 // What the pageserver shows of a timeline's history ("The pageserver's position" in docs/internals/histories.md).
 
-/** The lowest and the highest `last_record_lsn` of a timeline's shards. */
+/** How far the pageserver has read a timeline's WAL: the lowest and the highest position (`last_record_lsn`) of the timeline's shards. */
 export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
@@ -18,14 +18,20 @@ export interface Ingested {
    * stored.
    */
   readonly shortfall?: Shortfall | undefined;
-  /** The position of a shard, if it is in the middle of a WAL record on the replicas that have the baseline's history. */
+  /**
+   * Set to a shard's position if that position lies in the middle of a WAL record on the replicas that have the baseline's history. The
+   * shard must then have another history.
+   */
   readonly withinRecordLsn?: Lsn | undefined;
 }
 
 export interface Shortfall {
   /** The pageserver's position when the operator found that no replica reaches it. */
   readonly lsn: Lsn;
-  /** Whether the pageserver may have lost WAL that it had at `lsn`: it has restarted, or lacks a commit that the rescue plan knew of. */
+  /**
+   * Whether the pageserver may have lost some of the WAL that it once had. That is assumed if the pageserver has restarted since the rescue
+   * was planned, or if the rescue's plan knows of a commit after the pageserver's position.
+   */
   readonly mayHaveForgotten?: boolean | undefined;
   /** Members that did not report a replica when the operator found that all replicas are behind the pageserver. */
   readonly absent: readonly SafekeeperId[];
@@ -40,8 +46,9 @@ export interface BranchPoint {
 
 /**
  * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
- * pageserver now follows the log's history. It can read on only where a record begins exactly at its position, so it usually had that
- * history before too. joined.ts deals with the exception.
+ * pageserver now follows the log's history. Usually its earlier WAL has that history too, because a pageserver can continue only in a log
+ * that has a record beginning exactly at the pageserver's position. Another history can have such a record by chance, and joined.ts deals
+ * with that case.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

@@ -3,18 +3,24 @@ import { type Baseline, baselineFrom } from './baseline.ts';
 import { type Log, relate } from './history.ts';
 import type { Ingested } from './ingested.ts';
 
-// A pageserver knows no terms, and reads on in any WAL in which a record begins at its position. If that WAL has another history, the
-// pageserver *joins* two histories: it has the old WAL up to that position and the new WAL after it. The database is then corrupt
-// ("Joined histories" in docs/internals/histories.md).
+// Keeps track of whether the pageserver has mixed two histories of WAL ("Joined histories" in docs/internals/histories.md).
+//
+// Say that the pageserver has read up to 0/400, and the replicas are rolled back to 0/300. A new compute then writes different WAL from
+// 0/300 on. The pageserver knows no terms, so it does not notice the change. If one of the new records happens to begin exactly at 0/400,
+// the pageserver continues with that record. It has then *joined* two histories: it has the old WAL up to 0/400, and the new WAL from there
+// on. The database is corrupt.
 
 /**
- * The LSNs at which this log may have left a history of which the pageserver already had more, lowest first. The pageserver's last commit
- * cannot show whether it has joined two histories there. Empty for a log that has only continued what was known.
+ * The LSNs at which to search for a join, lowest first. At each of them, the log may diverge from an old history that the pageserver had
+ * already read past that LSN (0/300 in the example above). A search is needed because the pageserver's last commit matches the log even
+ * after a join. Empty if nothing suggests that the log has replaced another history.
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
   const replacedLsn = baseline?.replacedBytes === undefined ? undefined : baseline.startLsn;
-  // The baseline may lack the last commits of the old history. A term that begins before the pageserver's earlier position shows them.
+  // The operator may not have seen the last commits of the old history, so a log can fit the baseline and still diverge. Say that the
+  // baseline ends at 0/300, and the pageserver had reached 0/400 (`reachedLsn`). If a new term of the log begins at 0/300, that term has
+  // replaced WAL which the pageserver had read.
   const reachedLsn = maxLsn(ingested.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
   const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
   const forks = [
@@ -27,10 +33,12 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
 }
 
 /**
- * Updates `joinedLsn` in `next`, the baseline that follows the stored one. The field outlasts the replicas that have shown the join. But a
- * crash can take the pageserver back to before the join. So the field goes if the pageserver's position is no later than `joinedLsn`, or if
- * a replica proves that the pageserver has one history. That proof wins over another replica that shows a join, because damaged WAL can
- * look like a join, but never like one history.
+ * Returns `next`, the baseline that is about to replace the stored one (`before`), with an up-to-date `joinedLsn`. The field is set when
+ * the comparison with a replica shows a join, and stays set even if that replica is lost later. But a crash can take the pageserver back to
+ * before the join, so the field is cleared in two cases:
+ * - The pageserver's position is at or before `joinedLsn`.
+ * - The comparison with some replica shows that the pageserver has one history. This holds even if another replica shows a join, because
+ *   damaged WAL on a replica can look like a join, but never like one history.
  */
 export function withJoin(
   {
@@ -46,7 +54,8 @@ export function withJoin(
     const { join } = log.sharedCommit ?? {};
     if (join?.kind !== 'Joined') continue;
     const known = next ?? baselineFrom(log, 0);
-    // The replicas lack the old commits that the pageserver has. That loss stays if a crash undoes the join.
+    // The replicas lack the old history's commits after the fork, so note those commits as lost, unless a loss or a conflict is already
+    // noted. The commits stay lost even if a crash of the pageserver undoes the join.
     const isNews = (known.replacedBytes ?? known.conflict) === undefined && join.lsn > join.forkLsn;
     return withJoinedLsn(isNews ? { ...known, replacedBytes: join.lsn - join.forkLsn } : known, join.lsn);
   }

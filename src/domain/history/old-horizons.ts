@@ -3,12 +3,14 @@ import { answersOf, type Observation, type ReplicaStatus } from '../observation.
 import type { Baseline } from './baseline.ts';
 import { latestOf, type Relation, relate } from './history.ts';
 
-// A `peer_horizon_lsn` past the end of all replicas usually shows that they were rolled back. After a rescue it may instead come from the
-// WAL that was given up ("Old horizons" in docs/internals/rescue.md).
+// `peer_horizon_lsn` (the *horizon*) says up to where all members have had the WAL. So a horizon past the end of all replicas usually shows
+// that the replicas were rolled back. But after a rescue, the horizon may be an *old* one, which refers to the WAL that the rescue gave up
+// ("Old horizons" in docs/internals/rescue.md).
 
 /**
- * Ignores each `peer_horizon_lsn` that may belong to a history which a rescue gave up, and that no replica of the new history reaches.
- * Safekeepers learn the value from each other through the storage broker, also from a disk that is older than the rescue.
+ * After a rescue, sets each `peer_horizon_lsn` in the observation to 0 if no replica of the rescued history reaches it. Such a value may
+ * refer to the WAL that the rescue gave up. Even a new replica can report an old value, because safekeepers pass the value to each other
+ * through the storage broker, and one of them may have a disk from before the rescue.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
@@ -31,8 +33,9 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 }
 
 /**
- * Trusts `peer_horizon_lsn` again once every member has a value that lies in the new WAL, and past the WAL that was given up. A safekeeper
- * keeps only the highest value, so no old one is left then. `statuses` are those of all members, after `withoutOldHorizons`.
+ * Notes in the baseline that `peer_horizon_lsn` can be trusted again. That is the case once every member's value lies in the WAL that was
+ * written after the rescue, and past the end of the WAL that was given up. A safekeeper keeps only the highest value that it has learned,
+ * so no value from before the rescue is left then. `statuses` must be those of all members, as `withoutOldHorizons` has returned them.
  */
 export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   const { rescue, startLsn, decidedLsn = startLsn, oldHorizonLsn = decidedLsn } = baseline;
@@ -40,7 +43,10 @@ export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaSt
   return areNew ? { ...baseline, oldHorizonLsn: INVALID_LSN } : baseline;
 }
 
-/** Distrusts `peer_horizon_lsn` again if a disk returns with WAL that was given up, because its safekeeper spreads its old value. */
+/**
+ * Distrusts `peer_horizon_lsn` again if a disk returns with WAL that a rescue gave up. The safekeeper with that disk passes its outdated
+ * `peer_horizon_lsn` on to the other safekeepers.
+ */
 export function withOldHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   if (baseline.oldHorizonLsn !== INVALID_LSN) return baseline;
   const oldHorizonLsn = givenUpEnd(baseline, statuses);

@@ -5,18 +5,21 @@ import type { Ingested } from './ingested.ts';
 // Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
- * What a compute that the operator has not seen means for the advised branch.
- * - `Earlier`: because of such a compute, the branch begins at `lsn`. Without one it could begin at `laterLsn`.
- * - `Unproven`: the operator has never seen the shards agree, so it cannot know which computes have started either. A person has to choose
- *   the LSN, because a branch at `laterLsn` may mix two histories.
+ * A doubt about the LSN at which a person is advised to begin a new branch. A compute may have started on outdated replicas without the
+ * operator seeing it, and only some shards may have read that compute's WAL. `laterLsn` is where the branch could begin if no such compute
+ * has run.
+ * - `Earlier`: the advised branch begins at `lsn`, before `laterLsn`, so that it leaves out any WAL of such a compute.
+ * - `Unproven`: the operator has never seen the shards agree, so it knows no safe LSN, nor which computes have started. A person has to
+ *   choose the LSN, because a branch at `laterLsn` may mix two histories.
  */
 export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
   | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 /**
- * Updates `shardsAgreeLsn`. `ingested` is given only while the timeline has all its replicas, so that the shards' uploads have the
- * baseline's history. A shard may still have a history that was replaced, so uploads count only once they are past that history's end.
+ * Advances `shardsAgreeLsn` to the LSN that all shards have uploaded. Pass `ingested` only while the timeline has all its replicas, because
+ * only then can the uploads be taken to have the baseline's history. If the baseline's history has replaced an earlier one, a shard may
+ * still have the earlier history. So the uploads count only once they are past the end of that history (`replacedEndLsn`).
  */
 export function withAgreedShards(before: Baseline | undefined, next: Baseline, ingested?: Ingested): Baseline {
   const known = before?.shardsAgreeLsn;

@@ -5,8 +5,8 @@ import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWal, writerAt } from './history.ts';
 import type { Baseline } from './baseline.ts';
 
-// Chooses the ranges of WAL, called windows, that the operator has safekeepers hash, and compares the digests ("The
-// fingerprint" in docs/internals/histories.md).
+// To compare the WAL of replicas, the operator asks each safekeeper for a digest of the same range of WAL. Such a range is called a
+// *window*. This file chooses the windows, and compares the digests ("The fingerprint" in docs/internals/histories.md).
 
 export interface Holder {
   readonly id: SafekeeperId;
@@ -51,8 +51,9 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that was unreachable may have commits of another history. The baseline's fingerprint does not reveal them if the replica's
-  // WAL ends before the fingerprinted range. So also hash the WAL just before that replica's own last commit.
+  // A replica that was unreachable may return with commits of another history. If the replica's WAL ends before the range of the baseline's
+  // fingerprint, that fingerprint cannot be checked on the replica. So also hash the WAL just before the replica's own last commit, and
+  // compare that digest with the other replicas' digests of the same range.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
@@ -83,9 +84,9 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 /**
  * Whether a replica whose WAL differs from its peers' WAL is damaged, rather than having a second history. This test is used when the
  * checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
- * - At least two other replicas agree with each other.
- * - At an earlier read, the replica already had commits of the term that wrote the differing WAL. A second history within one term could
- *   only arise if a majority had forgotten their votes.
+ * - At least two other replicas have the same digest, and that digest does not contradict the baseline.
+ * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. For a second history,
+ *   another compute must then have been elected in that same term, which is possible only if a majority has forgotten its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>

@@ -41,7 +41,7 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
   if (archive.generation > donor.generation) {
     return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;
   }
-  // All peers may have lost their WAL, and then nothing shows how old the archive is.
+  // If no peer has any WAL, all peers may have lost theirs. There is then nothing to compare with, so the archive may be outdated.
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
     return 'No peer has any WAL of this timeline to compare the archive with, so the archive may lack recent commits.';
   }

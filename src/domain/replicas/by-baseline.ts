@@ -22,7 +22,7 @@ import { isWitness, type Replica, type Witness } from './replica-state.ts';
 // compute has created again, agree with each other. Only the baseline then shows that commits are missing ("One history" in
 // docs/internals/histories.md).
 
-/** Why a replica with this log must not vote, if the baseline shows that. */
+/** Says how the log contradicts the baseline, so that its replica must not vote. Undefined if the log fits the baseline. */
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {
   const { kind, sharedLsn } = relate(baseline, log);
   if (beginsLater(log, baseline)) return describeLaterStart(log, baseline);
@@ -57,13 +57,15 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // A witness whose WAL begins after the baseline's start, or whose generation is older than the baseline's, may be intact. A compute may
-  // have created it again and filled it, or the newest configuration may not have reached it yet. So mark these witnesses as hollow only if
-  // every witness differs from the baseline in one of the two ways.
+  // Two differences from the baseline do not prove that a witness has lost anything:
+  // - Its WAL begins after the baseline's start. A compute may have created the replica again, and filled it.
+  // - Its generation is older than the baseline's. The newest membership configuration may not have reached it yet.
+  // So mark such witnesses as hollow only if every witness has one of these two differences.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
-  // A majority once had the baseline's last commit. So if every possible majority includes a witness that lacks this commit, those
-  // witnesses cannot all be merely lagging: some have lost WAL.
+  // A majority of the members once had the baseline's last commit, so only a minority can lack it merely by lagging: one member of three,
+  // for example. If more witnesses lack the commit, some of them must have lost WAL. It is unknown which, so all witnesses that lack the
+  // commit are marked as hollow.
   const { owedLsn = INVALID_LSN, endLsn } = baseline;
   const isBehind = (log: Log) => relate(baseline, log).kind === 'Prefix' || log.flushLsn < owedLsn;
   const behind = judged.filter((each) => isWitness(each) && voters.includes(each.id) && isBehind(each.status));
@@ -99,7 +101,8 @@ export function extendBaseline(
   const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
   const { endLsn, term, terms } = isNews ? read : known;
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
-  // Keep the old `readAtMs` if too few replicas were read, because the unread replicas may have later commits.
+  // `readAtMs` says when the timeline was last known to have no commit after `endLsn`. So if no new commit was found, advance that time
+  // only if enough replicas were read, because the unread replicas may have later commits.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
   const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
   const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);
@@ -112,8 +115,8 @@ export function extendBaseline(
 }
 
 /**
- * The log's last fingerprint within the WAL that the log shares with `history`. Later fingerprints are ignored, because the WAL that they
- * cover may have been overwritten in a later term.
+ * The log's last fingerprint within the WAL that the log shares with `history`. Fingerprints that end after the shared WAL are ignored,
+ * because a later term may have overwritten the WAL that they cover.
  */
 function soundFingerprint(history: History, log: Log) {
   return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);
@@ -127,7 +130,8 @@ function soundFingerprint(history: History, log: Log) {
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);
   const [startLsn = INVALID_LSN, other] = new Set(statuses.map((status) => historyOf(status).startLsn));
-  // A safekeeper that restarts forgets its latest commit position, but keeps the WAL. That must not take the baseline back.
+  // A safekeeper that restarts keeps its WAL, but may report a lower commit position than before. The baseline's `commitLsn` must not go
+  // down because of that. So a member's WAL up to the stored `commitLsn` still counts as committed.
   const committedBy = ({ commitLsn, flushLsn }: Log) => maxLsn(commitLsn, minLsn(baseline.commitLsn, flushLsn));
   return {
     ...withNewHorizons(baseline, statuses),

@@ -27,17 +27,17 @@ import {
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * Looks for a conflict: two committed histories between which nobody has decided yet. Returns the baseline, cut back to the LSN at
- * which the two histories diverge.
+ * Looks for a new conflict: two committed histories between which nobody has decided yet. Returns the baseline, cut back to the LSN at
+ * which the two histories diverge. Undefined if there is no new conflict.
  *
- * If replicas contradict the baseline with a history of a later term, that is normally not treated as a conflict. Those replicas count
- * as hollow instead. They are a majority, so the timeline has no quorum, and no repair overwrites them. But the later history does
- * count as a conflict in two cases:
- * - There are enough witnesses for a repair all the same (`mayRepair`).
- * - The pageserver seems to follow the later history: the pageserver's position is at the end of that history, and
- *   before the end of the baseline.
- * The second case also applies to an old history that Neon has already replaced, because after a crash a pageserver
- * can return to the old history.
+ * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. That is normally not
+ * treated as a conflict, and those replicas merely count as hollow. Their WAL is safe all the same: a majority has committed it, so too few
+ * witnesses are left for a repair that would overwrite it. But the later history does count as a conflict in two cases:
+ * - There are enough witnesses for a repair after all (`mayRepair`).
+ * - The pageserver seems to follow the later history: the pageserver's position is at the end of that history, and before the end of the
+ *   baseline.
+ * If Neon has already replaced one history by another (`replacedBytes`), only the second case applies. It can then apply to the replaced
+ * history too, because a crash can take the pageserver back to that history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -62,8 +62,8 @@ export function findConflict(
 }
 
 /**
- * Looks for a conflict between the replicas and the pageserver. After a rollback of all volumes, only the pageserver
- * has the earlier history.
+ * Looks for a conflict between the replicas and the pageserver. If all volumes were rolled back and a compute has written new WAL, the
+ * replicas agree with each other. Only the pageserver then has the history from before the rollback.
  */
 function conflictWithPageserver(
   known: Baseline | undefined,
@@ -106,7 +106,8 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
   const { kind, sharedLsn } = relate(known, log);
-  // A safekeeper that restarts forgets its latest commit position. What its log shares with the baseline is committed all the same.
+  // Count the WAL that the log shares with the baseline as committed, even if the replica reports a lower commit position. A safekeeper
+  // that restarts forgets its latest commit position.
   const commitLsn = maxLsn(minLsn(log.commitLsn, log.flushLsn), sharedLsn);
   if (kind === 'Other' || commitLsn <= ingestedLsn + LINK_END_BYTES_MAX) return undefined;
   const { terms, endLsn } = historyOf({ ...log, commitLsn }, Infinity);
@@ -122,8 +123,8 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
 }
 
 /**
- * Whether the pageserver may have followed a replica with another history than the survivor's. That is possible only while the pageserver
- * has not read all of the survivor's commits.
+ * Whether the pageserver may have read its WAL from one of `logs` that has another history than `survivor`, the replica that a rescue would
+ * keep. That is possible only while the pageserver's position is before the survivor's last commit.
  */
 export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
   const { highestLsn } = ingested;
@@ -144,9 +145,10 @@ function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
 }
 
 /**
- * Whether a person has already chosen between the two histories that diverge at `fork`. A fork exactly at the LSN of an
- * earlier decision is not always covered by that decision. Two computes that were both elected after the decision may have
- * caused a new conflict at the same LSN.
+ * Whether a person has already chosen between the two histories that diverge at `fork`. A decision covers every fork before its LSN
+ * (`decidedLsn`), and usually a fork exactly at that LSN too. The exception is that both histories fit the baseline, and were written in
+ * later terms than the baseline's. Two computes that were elected after the decision have then caused a new conflict at the same LSN.
+ * `isExposed` says that one of the two histories contradicts the baseline.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -172,8 +174,10 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits of another history that loses against the baseline's, and no person has given them up yet. The log loses if
- * the baseline has a later term where the two diverge, or if a replica with the baseline's WAL would win an election against it.
+ * Whether the log has commits that conflict with the baseline, and would lose against the baseline's history. False if a person has already
+ * given those commits up. The log loses in two cases:
+ * - Where the two histories diverge, the baseline's WAL was written in a later term than the log's.
+ * - In an election, a replica with the baseline's WAL would count as more advanced than the log.
  */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   if (beginsLater(log, known) || beginsEarlier(log, known)) return false;
@@ -245,8 +249,9 @@ export function proposeHistory(
 }
 
 /**
- * The baseline's terms, without the term that {@link proposeHistory} may have made up. A seed with the made-up term would restart the
- * walproposer of a compute that is still running on a history that was given up.
+ * The baseline's terms, without the term that {@link proposeHistory} may have made up. A rescue derives the term of its seeds from these
+ * terms. A compute may still be running on a history that was given up, and the made-up term is higher than that compute's term. So a seed
+ * with the made-up term would make the compute's walproposer restart.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;

@@ -9,15 +9,15 @@ import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import { relate } from '../history/history.ts';
 import type { Replica } from './replica-state.ts';
 
-// Remembers commits that the pageserver has and that all replicas lack ("The pageserver's position" in
-// docs/internals/histories.md). Replicas that end before the pageserver's position are hollow. But a crash can take the pageserver
-// back to an earlier position, and those replicas would then look healthy again. So the operator stores the position from before
-// any crash as the *owed* LSN. A replica stays hollow until its WAL reaches the owed LSN. The baseline itself cannot be extended to
-// the owed LSN, because the terms of the missing WAL are unknown.
+// Remembers commits that the pageserver has and that all replicas lack ("The pageserver's position" in docs/internals/histories.md).
+//
+// Say that the pageserver has read up to 0/400, and all replicas end at 0/300, so they are hollow. If a crash takes the pageserver back to
+// 0/200, the replicas would look healthy again. So the operator stores 0/400 as the *owed* LSN, and a replica stays hollow until its WAL
+// reaches that LSN. The baseline itself cannot be extended to the owed LSN, because the terms of the missing WAL are unknown.
 
 /**
- * An LSN that is known to be committed, from the pageserver or a `peer_horizon_lsn`, but that neither the baseline nor any replica
- * reaches. Undefined while the timeline has a quorum.
+ * The owed LSN: an LSN that is known to be committed, although neither the baseline nor any replica reaches it. It comes from the
+ * pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum.
  */
 export function findOwedLsn(
   { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
@@ -43,9 +43,10 @@ export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStat
 }
 
 /**
- * Stores `shownLsn` in the baseline while some member does not respond. `shownLsn` is known to be committed, but no responding replica
- * reaches it. When the absent member returns, its WAL is compared with the stored LSN. The LSN is not stored as the absent member's own
- * position, because a single member that lacks a commit may merely lag.
+ * While some member does not respond, stores `shownLsn` as the baseline's `owedLsn`. `shownLsn` is known to be committed, but no responding
+ * replica reaches it. When the absent member returns, its WAL is compared with the stored LSN. The LSN is not stored as the absent member's
+ * own commit position, because that member would then be hollow whenever it lacks the commit. But a single member that lacks a commit may
+ * merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -87,9 +88,10 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term before commits were lost, taken from the baseline if it has an owed LSN and a compute is streaming. That compute may have
- * been elected as soon as the members returned, before the operator read them, so the terms stored for the replicas may be from after the
- * loss. Otherwise undefined, and the caller uses the terms stored for the replicas.
+ * The last term before the commits were lost, according to the baseline. Undefined unless the baseline has an owed LSN, and a compute is
+ * streaming. Normally the terms that are stored for the replicas give that term. But a streaming compute may have been elected as soon as
+ * the absent members returned, before the operator read them. The terms that are stored for those members may then already be from after
+ * the loss.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

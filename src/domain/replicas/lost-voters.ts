@@ -5,19 +5,22 @@ import type { ReplicaStatus } from '../observation.ts';
 import { isUnheard, isWitness, type Replica } from './replica-state.ts';
 
 /**
- * Marks the witnesses as hollow if the last compute's term begins after the end of every replica that is left. The replicas that elected
- * that compute had WAL which is now lost. A recovery's fence would make the compute panic, and it may have the last copy of commits.
+ * Marks the witnesses as hollow if the last compute's term begins after the end of every remaining replica. Say that the term begins at
+ * 0/400, and all replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Marking the
+ * witnesses prevents a recovery, whose fence would make the compute panic. The compute may have the last copy of some commits.
  *
- * It does not matter whether a compute is connected. A compute that cannot read the WAL that a replica needs drops its connection at once,
- * so the safekeeper hardly ever lists it.
+ * The rule applies even if no safekeeper reports a connected compute. A compute that cannot read the WAL which a replica needs drops its
+ * connection at once, so the safekeeper hardly ever lists that compute.
  */
 export function judgeByElection(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   const logs = replicas.flatMap(({ status }) => status ?? []);
   const elected = logs[0]?.termHistory?.at(-1);
-  // With fewer witnesses the quorum is lost anyway, and only a person can allow a copy.
+  // The rule is needed only if there are enough witnesses for a recovery. With fewer, the quorum is lost anyway, and only a person can
+  // allow a copy.
   const mayCopy = replicas.filter(isWitness).length >= witnessBound(replicas.length);
   if (elected === undefined || !mayCopy || replicas.some(isUnheard)) return replicas;
-  // Every replica must show the election, because one that was read just before it may have received the WAL since.
+  // Require that every replica already has the compute's term. A replica that was read just before the election lacks that term, and may
+  // have received the missing WAL since it was read.
   const endsBefore = ({ term, termHistory, flushLsn }: ReplicaStatus) =>
     term === elected.term && termHistory?.at(-1)?.lsn === elected.lsn && flushLsn < elected.lsn;
   const isAccepted = baseline?.term === elected.term && logs.some(({ flushLsn }) => flushLsn === baseline.decidedLsn);

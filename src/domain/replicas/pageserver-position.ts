@@ -17,9 +17,10 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether the replica has to wait for proof that it continues the pageserver's history. Proof is needed after a compute has sent the
- * replica WAL beyond the pageserver's position. Either of two facts is proof: the replica has the pageserver's last commit, or
- * every shard has read more WAL. Neither counts while the pageserver may have joined that WAL to another history.
+ * Whether the replica must stay hollow until it is proven to continue the pageserver's history. Say that all replicas were behind the
+ * pageserver, and a compute has since filled this replica past the pageserver's position. The compute's WAL may differ from the WAL that
+ * was lost. Either of two facts proves that it does not: the replica has the pageserver's last commit, or every shard has advanced since
+ * the loss was found. Neither fact counts if the search for a join (see history/joined.ts) was inconclusive.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -31,7 +32,8 @@ export function awaitsPageserver(
   if (status.sharedCommit?.join?.kind === 'Unknown') return true;
   // Only the first shard reports its last commit. That commit proves nothing about a shard at another position.
   if (lowestLsn === highestLsn && hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
-  // The pageserver reads only committed WAL. A replica that ends before the furthest shard is judged by `judgeByPageserver`.
+  // Only a replica with commits after the pageserver's position needs proof, because the pageserver reads only committed WAL. A replica
+  // that ends before the furthest shard is left to `judgeByPageserver`.
   const offersWal = status.commitLsn > lowestLsn && maxLsn(status.commitLsn, status.flushLsn) >= highestLsn;
   const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
   if (hasReadOn || status.timelineStartLsn >= lowestLsn || !offersWal) return false;

@@ -9,11 +9,11 @@ import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
 import { beginsEarlier, forkBetween, historyOf } from '../history/history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// How a hollow replica gets its WAL back from a compute. A compute that uses no membership generations creates a lost replica again, empty.
-// What follows depends on the timeline:
-// - Without generations, the compute sends the WAL to the new replica. Meanwhile the replica can vote, although it lacks commits.
-//   But the compute may still count an acknowledgement from the lost replica. The compute then sends no WAL until a fence has
-//   cancelled that acknowledgement.
+// How a hollow replica gets its WAL back from a compute. If a compute is not configured with membership generations, it creates a lost
+// replica again, empty. What follows depends on whether the timeline itself has generations:
+// - Without generations, the compute usually sends the WAL to the new replica. Meanwhile the replica can vote, although it lacks commits.
+//   But the compute may remember how much WAL the lost replica had acknowledged, and so believe that the new replica needs none. The
+//   compute then sends no WAL until a fence makes it forget that acknowledgement.
 // - With generations, the new replica has no membership configuration, so it neither votes nor gets WAL. The operator first raises a fence,
 //   so that the replica's vote can do no harm. Then the operator sends the replica the timeline's configuration.
 
@@ -35,9 +35,10 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Marks all replicas that look intact as hollow again, if every one of them was hollow at the previous read. This is for a timeline whose
- * members are unknown, and which therefore has no baseline. After a rollback of all replicas, different WAL may fill them up to their old
- * positions. So reaching the old positions does not prove that the lost WAL is back.
+ * Marks all replicas that look intact as hollow again, if every one of them was hollow at the previous read. This rule is for a timeline
+ * whose members are unknown. The operator makes no baseline for such a timeline, so it may have only the replicas' earlier positions to
+ * compare with. But after a rollback of all replicas, a compute may fill them up to those positions with different WAL. So reaching the
+ * earlier positions does not prove that the lost WAL is back.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -53,7 +54,11 @@ export function isBarred({ status }: Replica, { membership }: Members): boolean 
   return status !== undefined && status.membership.generation < membership.generation;
 }
 
-/** What happens to a hollow replica while a compute is connected; undefined when only a person can repair it. */
+/**
+ * The plan for getting a connected compute to send a hollow replica its missing WAL. The plan either waits for the compute, or prepares or
+ * raises a fence. Undefined if no compute can refill the replica, if the operator may not raise the fence, or if waiting and a fence have
+ * not helped. `planUnusable` then usually plans a repair.
+ */
 export function planRefill(
   input: PlanInput,
   members: Members,
@@ -79,8 +84,8 @@ export function planRefill(
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
-      // Raise the hollow replica's term to the highest term of all members. That keeps it from voting in an older election, during which
-      // the other members may still have lacked commits.
+      // Along with the configuration, give the hollow replica the highest term of all members. That keeps the replica from voting in an
+      // election of a lower term. When such an election began, the other members may still have lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
@@ -94,7 +99,8 @@ export function planRefill(
   //   another, and each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  // On a busy timeline the witnesses may never be level. A compute that writes, and yet sends the replica nothing, will not refill it.
+  // On a busy timeline, there may never be a read at which every witness has all committed WAL. So give up after a second grace period: a
+  // compute that keeps writing, and yet sends the replica nothing, will not refill it.
   if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
   return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }
@@ -121,8 +127,9 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
 }
 
 /**
- * Whether every witness has WAL from a compute that was elected after the fence. Each witness then has everything that the lost replica
- * ever acknowledged. Later commits reach all witnesses too, because the hollow replica acknowledges nothing.
+ * Whether every witness has WAL from a compute that was elected after the fence. Each witness then has all WAL that the hollow replica's
+ * member had acknowledged before it lost its replica. Later commits reach all witnesses too, because the hollow replica acknowledges
+ * nothing, and so cannot be part of a commit's majority.
  */
 function haveWalAfter(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);

@@ -122,8 +122,8 @@ function judge(
 }
 
 /**
- * The replicas that may seem to be hollow or to lag only because they were read before their peers, and the WAL advanced in between. The
- * caller reads them again, or a busy timeline would raise false alarms.
+ * The replicas that seem to be hollow or to lag, but perhaps only because they were read before their peers, and the WAL advanced in
+ * between. These replicas have to be read again before they are judged. Otherwise a busy timeline would raise false alarms.
  */
 export function readTooEarly(observation: Observation): SafekeeperId[] {
   const readings = [...observation.values()];
@@ -151,10 +151,10 @@ function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): str
 }
 
 /**
- * Says how the replica went back since an earlier read; undefined if it did not. A replica goes back when an older disk is put in,
- * or when the replica is lost and created again. The best evidence is WAL that ends before the earlier commit position, because
- * committed WAL is never truncated. The term and the start LSN are weaker evidence: a compute gives a new replica the current term,
- * and may give it the old start LSN.
+ * Says how the replica went back since an earlier read; undefined if it did not. A replica goes back when an older disk is put in, or when
+ * the replica is lost and created again. The best evidence is WAL that ends before the earlier commit position, because committed WAL is
+ * never truncated. Comparing only the term or the start LSN would miss some cases: a compute gives a replica that it creates again the
+ * current term, and may give it the lost replica's start LSN.
  */
 function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
   if (before === undefined) return undefined;

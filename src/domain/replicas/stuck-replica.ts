@@ -25,8 +25,9 @@ export function findDetached(
 }
 
 /**
- * A witness that has got no WAL from the running compute for a long time, and without which commits would stop while another member
- * restarts. `others` are the witnesses beside that member. Waiting does not end this, because the compute may not even know the witness.
+ * Finds a witness that keeps another member from being restarted. `others` are all witnesses except the member that is to restart. The
+ * witness that is returned has got no WAL from the running compute for a long time, and the rest of `others` are no majority. So commits
+ * would stop during the restart. Waiting does not help, because the compute may not even know that witness.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

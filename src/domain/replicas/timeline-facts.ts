@@ -43,8 +43,8 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether a new compute could have started on outdated replicas since the timeline last had a quorum. That compute may keep running after
-   * those replicas are lost too, and the operator may never have seen it.
+   * Whether, at any time since the timeline last had a quorum, a new compute could have been elected by outdated replicas. The fact is
+   * stored because such a compute may keep running after those replicas are lost too, and the operator may never have seen the compute.
    */
   readonly hadOutdatedVoters: boolean;
   /** The members whose replica was hollow when its state was last known. `damaged` is the same for damaged replicas. */
@@ -129,8 +129,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {
     ...before,
-    // If the members are unknown now and a member was replaced, keep the last known members. If somebody changes the successor in
-    // `spec.replace`, only this list still shows which safekeeper has already taken the replaced member's place.
+    // If the members are unknown now and a member was replaced, keep the last known members. Say that safekeeper 4 has taken the place of
+    // safekeeper 3, and somebody then names 5 as the successor in `spec.replace`. Only this list still shows that 4 is a member.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -143,7 +143,10 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
   };
 }
 
-/** See `MemberFacts.hadOutdatedVoters`. Seeds alone do not clear it, because a compute can reach them long after the rescue has ended. */
+/**
+ * See `MemberFacts.hadOutdatedVoters`. The fact is cleared only when enough witnesses have WAL. A rescue's seeds, which have no WAL, do not
+ * clear it, because a compute from the outdated replicas can connect to the seeds long after the rescue has ended.
+ */
 function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
   const written = replicas.filter(({ status }) => status !== undefined && hasWal(status));
@@ -197,8 +200,8 @@ export function learnPositions(
     // not have those commits.
     const isGivenUp = kept !== undefined && hadLsn !== undefined;
     if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(hadLsn, kept.commitLsn) : hadLsn };
-    // Keep the old position of a hollow replica. Otherwise a replica that went back would look healthy at its next
-    // read.
+    // For a hollow replica, keep the position from before it became hollow. The next read is compared with the stored position, so a
+    // replica that went back would look healthy if its lower position were stored.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
     const { membership, term, lastLogTerm, flushLsn } = status;
     const commitLsn = keptCommit(baseline, status);
@@ -225,9 +228,10 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 }
 
 /**
- * Raises the stored commit position of a hollow replica to `owedLsn`, a committed LSN beyond the baseline's end. `owedLsn` is usually the
- * pageserver's position. This is done only if the replica's WAL reaches the baseline's end. The replica then stays hollow until its WAL
- * reaches `owedLsn`, or until a person gives the missing WAL up.
+ * Raises the stored commit position of a hollow replica to `owedLsn`, so that the replica stays hollow until its WAL reaches that LSN.
+ * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. The position is raised only if the replica's
+ * WAL reaches the baseline's end. If a person has given up the missing WAL with `force-donor`, a raised position is lowered to the
+ * baseline's end again.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
@@ -241,7 +245,7 @@ function withOwed(known: KnownPosition, { state, status }: Replica, planned: Pla
   return hasWal(status) && flushLsn >= endLsn ? { ...known, lastLogTerm, flushLsn, commitLsn: owedLsn } : known;
 }
 
-/** If a person has allowed a copy with `force-donor`, the log from which the timeline goes on: `latestOf` picks it among the witnesses. */
+/** If a person has allowed a copy with `force-donor`, the witness's log from which the timeline goes on. Otherwise undefined. */
 export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
 }
@@ -283,9 +287,11 @@ export function migrateBaseline(
 }
 
 /**
- * Whether the stored positions agree with the pageserver's position. They agree if the last known WAL of every replica reaches
- * the pageserver's position, the pageserver has all known commits, and it has uploaded the WAL before the replicas' start. The operator
- * then need not read the replicas again to compare them with the pageserver.
+ * Whether the stored positions agree with the pageserver's position, so that the operator need not read the replicas again to compare them
+ * with the pageserver. They agree if all of these hold:
+ * - The last known WAL of every replica reaches the pageserver's position, and every branch point.
+ * - The pageserver has all known commits.
+ * - The pageserver has read and uploaded the WAL up to the LSN at which the replicas begin.
  */
 export function isExplained({ baseline, replicas }: Positions, ingested: Ingested): boolean {
   const { lowestLsn, highestLsn, branches = [] } = ingested;

@@ -9,10 +9,14 @@ import type { HandCause } from '../next-steps/by-hand.ts';
 
 type BadReplica = Extract<HandCause, { kind: 'BadReplica' }>;
 
-/** The plan for replicas that exist but are unusable, when none is lost. Those that endanger commits come first. */
+/**
+ * The plan for a replica that exists but is unusable, in a timeline without a lost replica. If several replicas are unusable, a hollow one
+ * comes first, because its vote endangers commits.
+ */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
-  // Without a membership configuration, `restore` knows only the members that its flags name, and those flags may be out of date.
+  // If the timeline has no membership configuration, the advice for a repair by hand has to name the members. `restore` would otherwise
+  // know only the members that its flags name, and those flags may be out of date.
   const named = members.membership.generation > 0 ? undefined : members.all;
   const hollow = first('Hollow');
   if (hollow !== undefined) {
@@ -52,9 +56,8 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
 }
 
 /**
- * The plan for a replica that its safekeeper has reported as "being created" for the whole grace period. The request
- * for the pull was cut off while the copy was being installed, and the safekeeper does not load the timeline until it
- * is restarted.
+ * The plan for a replica that its safekeeper has reported as "being created" for the whole grace period. That happens if the request for a
+ * pull is cut off while the safekeeper installs the copy. The safekeeper then does not load the timeline until it is restarted.
  */
 export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Plan | undefined {
   const { observation, memory, nowMs } = input;
