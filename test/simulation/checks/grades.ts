@@ -34,6 +34,7 @@ const SECOND_BEST = new Set([
   'a replica that only lags has to be repaired',
   'a rescue ends in its last resort',
   'a shorter copy causes a needless question',
+  'an abandoned rescue causes a needless question',
 ]);
 
 /** A new check counts as harm until somebody has graded it. */

@@ -81,7 +81,15 @@ export class Referee {
     );
     if (count <= endangered.length) return;
     const assuming = premisesOfCalm(world, knowledge);
-    this.findings.add([{ kind: 'a critical alert fires in vain', detail: world.resources.describe(), assuming }]);
+    // The operator cannot know that nothing was committed on the replicas that such a rescue has lost again.
+    const cutShort = world.neon.liveTimelines.filter(
+      (each) => !endangered.includes(each) && this.rescues?.isCutShort(each),
+    );
+    const kind =
+      count <= endangered.length + cutShort.length
+        ? 'an abandoned rescue causes a needless question'
+        : 'a critical alert fires in vain';
+    this.findings.add([{ kind, detail: world.resources.describe(), assuming }]);
   }
 
   checkRescues(): void {

@@ -44,6 +44,7 @@ export class RescueChecks {
   private readonly shown = new Map<Timeline, RescueEntry>();
   private readonly decided = new Map<Timeline, Decided>();
   private readonly corrupted = new Set<Timeline>();
+  private readonly abandonedLate = new Set<Timeline>();
   private readonly shards: ShardChecks;
   private readonly joins: JoinChecks;
   private readonly failures: Finding[] = [];
@@ -166,6 +167,11 @@ export class RescueChecks {
     return this.world.resources.describe().includes(` ${dead.length} retired`);
   }
 
+  /** Its last rescue had begun to create replicas, and was then abandoned. */
+  isCutShort(timeline: Timeline): boolean {
+    return this.abandonedLate.has(timeline);
+  }
+
   /** A fault may have taken some of what a rescue had to keep. */
   noteFault(): void {
     this.faultAtMs = this.world.time.nowMs;
@@ -232,10 +238,12 @@ export class RescueChecks {
         yield { kind: 'a rescue begins without a decision', detail: JSON.stringify(entry) };
       world.trace?.(`    left: ${describeLeft(world, timeline)}`);
       yield* checkPlan(world, this.knowledge, timeline, entry, isAutomatic);
+      this.abandonedLate.delete(timeline);
       decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }
     const rescue = decided.get(timeline);
     if (rescue === undefined || rescue.stage === 'Done') return;
+    if (entry.phase === 'Abandoned' && rescue.stage === 'Final') this.abandonedLate.add(timeline);
     // A replica from quarantine may have more than the seeds, so that the rescue begins again.
     if (!FINAL.has(entry.phase)) return void (rescue.stage = 'Begun');
     // Until it copies its survivor, a rescue changes no replica's term or WAL, and so cannot cause an election.
