@@ -130,7 +130,7 @@ interface Cache {
 /**
  * Checks whether the pageserver has appended this replica's WAL to WAL of another history (see domain/history/joined.ts). `last` is the
  * comparison of the replica with the pageserver's last commit. Undefined unless the replica has that commit, is not known to be damaged,
- * and may have left a known history before the commit. WAL that is written later cannot change the result, so the result is cached until
+ * and may have left a known history before the commit. WAL that is written later cannot change a definite result, so it is cached until
  * the pageserver restarts, or the replica's start, its last term or its possible forks change.
  */
 async function checkJoin(
@@ -149,7 +149,7 @@ async function checkJoin(
   const key = ['join', startedMs, id, status.timelineStartLsn, status.lastLogTerm, ...forks].join(' ');
   const probe = joinProbeOf(context, walOf(context, { id, status }, signal), signal);
   const join = before?.get(key)?.join ?? (await searchJoin(probe, forks, ingested).catch(ignoreFailure));
-  if (join !== undefined) found.set(key, { ...last, join });
+  if (join !== undefined && join.kind !== 'Unknown') found.set(key, { ...last, join });
   return join ?? { kind: 'Unknown' };
 }
 

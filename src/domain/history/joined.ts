@@ -17,14 +17,13 @@ import type { Ingested } from './ingested.ts';
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
-  const replacedLsn = baseline?.replacedBytes === undefined ? undefined : baseline.startLsn;
   // The operator may not have seen the last commits of the old history, so a log can fit the baseline and still diverge. Say that the
   // baseline ends at 0/300, and the pageserver had reached 0/400 (`reachedLsn`). If a new term of the log begins at 0/300, that term has
   // replaced WAL which the pageserver had read.
   const reachedLsn = maxLsn(ingested.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
   const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
   const forks = [
-    baseline?.replacedSpan?.fromLsn ?? replacedLsn,
+    ...(baseline === undefined ? [] : storedForksOf(baseline, log)),
     relation?.kind === 'Other' ? relation.sharedLsn : undefined,
     log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn,
   ];
@@ -32,13 +31,23 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
   return [...new Set(readable)].sort((one, other) => Number(one - other));
 }
 
+/** The forks that the baseline still shows after it has switched to the log's history. A history always diverges where a term begins. */
+function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
+  const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
+  // The stored span begins too early if the lost commits lay after the baseline's end.
+  const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
+  // `joinedLsn` is either the fork itself, or the end of an old commit that lies within a later term of the log.
+  const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
+  return [electedLsn ?? replacedLsn, beforeJoinLsn, joinedLsn];
+}
+
 /**
  * Returns `next`, the baseline that is about to replace the stored one (`before`), with an up-to-date `joinedLsn`. The field is set when
  * the comparison with a replica shows a join, and stays set even if that replica is lost later. But a crash can take the pageserver back to
  * before the join, so the field is cleared in two cases:
  * - The pageserver's position is at or before `joinedLsn`.
- * - The comparison with some replica shows that the pageserver has one history. This holds even if another replica shows a join, because
- *   damaged WAL on a replica can look like a join, but never like one history.
+ * - The comparison with a replica that begins at or before `joinedLsn` shows that the pageserver has one history. This holds even if
+ *   another replica shows a join, because damaged WAL on a replica can look like a join, but never like one history.
  */
 export function withJoin(
   {
@@ -48,19 +57,20 @@ export function withJoin(
   next: Baseline | undefined,
   logs: readonly Log[],
 ): Baseline | undefined {
-  const joins = logs.flatMap(({ sharedCommit }) => sharedCommit?.join ?? []);
-  if (joins.some(({ kind }) => kind === 'OneHistory')) return withJoinedLsn(next, undefined);
+  const isRefuted = (joinedLsn = INVALID_LSN) =>
+    logs.some((log) => log.sharedCommit?.join?.kind === 'OneHistory' && log.timelineStartLsn <= joinedLsn);
   for (const log of logs) {
     const { join } = log.sharedCommit ?? {};
-    if (join?.kind !== 'Joined') continue;
+    if (join?.kind !== 'Joined' || isRefuted(join.lsn)) continue;
     const known = next ?? baselineFrom(log, 0);
     // The replicas lack the old history's commits after the fork, so note those commits as lost, unless a loss or a conflict is already
     // noted. The commits stay lost even if a crash of the pageserver undoes the join.
     const isNews = (known.replacedBytes ?? known.conflict) === undefined && join.lsn > join.forkLsn;
-    return withJoinedLsn(isNews ? { ...known, replacedBytes: join.lsn - join.forkLsn } : known, join.lsn);
+    const replacedBytes = maxLsn(join.lsn, known.owedLsn ?? INVALID_LSN) - join.forkLsn;
+    return withJoinedLsn(isNews ? { ...known, replacedBytes } : known, join.lsn);
   }
   const hasGoneBack = ingested !== undefined && ingested.highestLsn <= (before?.joinedLsn ?? INVALID_LSN);
-  return withJoinedLsn(next, hasGoneBack ? undefined : before?.joinedLsn);
+  return withJoinedLsn(next, isRefuted(before?.joinedLsn) || hasGoneBack ? undefined : before?.joinedLsn);
 }
 
 function withJoinedLsn(baseline: Baseline | undefined, joinedLsn: Lsn | undefined): Baseline | undefined {

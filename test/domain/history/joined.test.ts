@@ -16,6 +16,20 @@ test('a join is looked for only where the pageserver may have had more of anothe
   expect(possibleJoinsOf(known, logOf(900, [1, 100], [2, 300]), at(900n))).toEqual([300n]);
 });
 
+test('a known join is checked where it is, also after the baseline has switched to the new history', () => {
+  const log = logOf(900, [1, 100], [2, 400], [3, 500]);
+  const replacedSpan = { fromLsn: 300n, untilLsn: 500n, untilMs: 0 };
+  const baseline = { ...baselineOf({ kind: 'Status', status: log }), replacedBytes: 200n, replacedSpan };
+  expect(possibleJoinsOf(baseline, log, at(900n))).toEqual([400n]);
+  expect(possibleJoinsOf({ ...baseline, joinedLsn: 700n }, log, at(900n))).toEqual([400n, 500n, 700n]);
+});
+
+test('a replica that begins after the join says nothing about it', () => {
+  const late = { ...showing({ kind: 'OneHistory' }), timelineStartLsn: 800n };
+  const baseline = withJoin({ baseline: known, ingested: at(900n) }, known, [late, JOINED]);
+  expect(withJoin({ baseline, ingested: at(900n) }, baseline, [late])?.joinedLsn).toBe(700n);
+});
+
 test('a join outlasts the replicas that have shown it', () => {
   const baseline = withJoin({ baseline: known, ingested: at(900n) }, known, [JOINED]);
   expect(baseline).toMatchObject({ joinedLsn: 700n, replacedBytes: 200n });
