@@ -131,7 +131,7 @@ async function explainBrokenStream(
 
 function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, isOffloaded }: WalPlacement): string {
   if (uploadedPartial === undefined) return '';
-  const cause = `; if this happens again, remote storage has lost ${uploadedPartial}, which the donor has to copy for the recipient`;
+  const cause = `; if the pull fails again, the likely cause is that remote storage has lost ${uploadedPartial}, which the donor has to copy for the recipient`;
   const reset = commandOf(
     { kind: 'Request', method: 'POST', rest: '/backup_partial_reset' },
     { ...ANYWHERE, timeline },

@@ -101,7 +101,7 @@ async function clearInheritedUploads(
     } catch (error) {
       signal.throwIfAborted();
       const message =
-        "Cannot clear the list of uploads that the new replica inherited from its donor, so it may delete the donor's partial segment in remote storage";
+        "Cannot clear the list of uploads that the new replica inherited from its donor, so the recipient may delete the donor's partial segment in remote storage";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
     }
   }

@@ -269,8 +269,9 @@ class Round {
 }
 
 /**
- * Reads each safekeeper's summary of its replicas, one after another, and returns the timelines whose statuses are
- * worth reading before their turn. Never rejects: without a summary, timelines just wait for their turn.
+ * Timelines' statuses are normally read in rotation. This reads each safekeeper's summary of its replicas, one after another, and returns
+ * the timelines that should be read early because of what a summary shows. Never rejects: if a summary cannot be read, its timelines are
+ * read at their usual time.
  */
 export async function screen(
   table: Pick<TimelineTable, 'get' | 'inventory'>,

@@ -140,7 +140,7 @@ function waitForEvidence(
   const timedOut = waitedMs >= settings.unknownTimeoutMs;
   const awaited = disks.map((id) => {
     const why = cluster.safekeepers.get(id)?.disk.lastProbeError(timeline) ?? 'it has left the cluster';
-    return `safekeeper ${id} shows that it can read its WAL (${why})`;
+    return `safekeeper ${id} shows that it can read its WAL (not shown yet: ${why})`;
   });
   const condition = awaited.length === 0 ? 'the safekeeper reports the free space of its disk' : awaited.join(' and ');
   return {

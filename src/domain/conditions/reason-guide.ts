@@ -134,7 +134,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`If the replaced safekeeper should come back instead, remove its entry from ${code('spec.replace')} of the cluster. That is possible only while the timelines have not been copied to its successor yet.`,
   },
   RecipientDiskFull: {
-    todo: 'Free space on the recipient’s disk or enlarge its volume.',
+    todo: 'Free up space on the recipient’s disk, or enlarge its volume.',
     more: prose`A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for ${link('leftovers', '../guides/operations.md#what-grows-over-time')} in ${code('quarantine/')} and ${code('tmp/')} of the recipient’s data directory.`,
   },
   DonorAtSegmentBoundary: {

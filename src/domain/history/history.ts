@@ -247,8 +247,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // `terms` does not say which terms wrote the WAL before its first entry, only that they are older than `first.term`. So before
-  // `first.lsn`, the logs are known to differ only if `own` has `first.term` or a later term there.
+  // Say that the list `terms` begins with term 5 at 0/300. It then says only that the WAL before 0/300 has a term below 5. So an entry of
+  // `own` before 0/300 proves a fork only if its term is 5 or higher.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

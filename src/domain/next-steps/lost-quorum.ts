@@ -38,7 +38,7 @@ export function offerRescue(
 ): Advice & { readonly action: Action } {
   return isRescuable
     ? { text: 'Rescue the timeline with the WAL that is left (the command shows its plan, and asks first)', action }
-    : { text: 'See what a rescue needs to go on from the WAL that is left', action: { kind: 'ShowRescue' } };
+    : { text: 'See what is needed to rescue the timeline with the WAL that is left', action: { kind: 'ShowRescue' } };
 }
 
 export function rescueInstead(isRescuable: boolean, action?: Action): Alternative {

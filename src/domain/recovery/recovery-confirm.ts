@@ -84,7 +84,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
   // Count only the members that were witnesses in the plan. A hollow replica may look intact here while a compute is still sending it the
-  // missing WAL. The plan could tell that the replica is hollow from the commit position of an earlier read, which is not available here.
+  // missing WAL. The plan recognized such a replica by comparing it with a stored commit position, which this function does not have.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // A copy after `force-donor`, or without a fence, has so few witnesses that a majority could form without any of them. So for these
   // copies every member that responds must have the fence's term. A compute of an older term then cannot write to any of those members.

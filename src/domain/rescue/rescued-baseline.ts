@@ -34,10 +34,10 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // Work out how much of the survivor's WAL is committed. The survivor's own commit position may be too low after a restart, so also use
-  // the baseline's end and the rescue's `committedLsn`. If the result were too low, the survivor could stay the only replica with the last
-  // commits. So use `committedLsn` even if it belongs to a history that a compute has replaced. A result that is too high does little harm:
-  // at worst, a replica that merely lags is replaced by a copy.
+  // Estimate how much of the survivor's WAL is committed, and err on the high side. If the estimate is too low, replicas that lack the last
+  // commits count as intact, and get no copy. If it is too high, at worst a lagging replica is replaced needlessly. The survivor's own
+  // commit position may be too low after a restart. So also use the baseline's end and the rescue's `committedLsn`, even if that LSN is
+  // from a history that a compute has replaced.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);

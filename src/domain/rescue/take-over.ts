@@ -298,8 +298,8 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * The step that enters the term of the compute from before the loss as the last term in the seed's term history; undefined if the seed has
- * that term already. If a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so
+ * The compute from before the loss wrote in `term`. Returns the step that makes the seed's term history end with `term`; undefined if it
+ * already does. If a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so
  * that it does not overwrite the term history from that election.
  */
 export function nameWriter(

@@ -15,8 +15,8 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 const TURN_MS = 30_000;
 
 /**
- * Reads the lock on removing pods from this pod's annotation. Returns the UIDs of the pods that the lock's holder may remove: first the pod
- * for which the lock was taken, then any pods that are deleted with it. Empty if the annotation is missing or has expired.
+ * Reads this pod's annotation that stores the pod-removal lock. Returns the UIDs of the pods that the lock's holder may remove: first the
+ * pod for which the lock was taken, then any pods that are deleted with it. Empty if the annotation is missing or has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];

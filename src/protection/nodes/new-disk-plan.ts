@@ -94,7 +94,7 @@ function decide(facts: DiskFacts): DiskStep {
   if (!placement.ok) return { kind: 'Refuse', why: placement.error.why, reason: placement.error.finding };
   const emptyClaim = JSON.stringify(emptyLike(claim));
   if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX)
-    return refuse(`claim ${claim.metadata.name} is too large to store in the status`);
+    return refuse(`the manifest of claim ${claim.metadata.name} is too long to store in the cluster's status`);
   if (operator !== undefined && !(nowMs >= dueAtMs(facts))) return { kind: 'Delay' };
   const { name, uid: claimUid = '' } = claim.metadata;
   const disk = { safekeeper: id, podUid: pod.metadata.uid, claim: name, claimUid, emptyClaim, ...placement.value };

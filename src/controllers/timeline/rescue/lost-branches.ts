@@ -192,8 +192,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // With `force-donor`, return the LSN only in the first reconcile that plans the copy, so that the loss is stored only once. Later
-  // reconciles make the same plan again until the pod restarts.
+  // A copy that a person has allowed with `force-donor` is planned again in every reconcile until the pod restarts. Return an LSN only the
+  // first time, so that the loss is stored once.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
