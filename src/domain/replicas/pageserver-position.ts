@@ -32,17 +32,24 @@ export function awaitsPageserver(
   if (status.sharedCommit?.join?.kind === 'Unknown') return true;
   // Only the first shard reports its last commit. That commit proves nothing about a shard at another position.
   if (lowestLsn === highestLsn && hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
-  // Only a replica with commits after the pageserver's position needs proof, because the pageserver reads only committed WAL. A replica
-  // that ends before the furthest shard is left to `judgeByPageserver`.
-  const offersWal = status.commitLsn > lowestLsn && maxLsn(status.commitLsn, status.flushLsn) >= highestLsn;
   const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
-  if (hasReadOn || status.timelineStartLsn >= lowestLsn || !offersWal) return false;
+  if (hasReadOn || status.timelineStartLsn >= lowestLsn || !needsProof(status, ingested)) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
   // Proof is needed in two cases:
   // - The replica was hollow at the last read.
   // - A compute streams to the replica, and so may have created and filled it between two reads. This case does not apply to a member that
   //   was unreachable when the loss was found, because that member may have come back with its old disk.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
+}
+
+/**
+ * Only a replica with commits after the pageserver's position needs proof, because the pageserver reads only committed WAL. So does a replica
+ * whose commits end exactly there, but differ from the pageserver's. A replica that ends before the furthest shard is left to
+ * `judgeByPageserver`.
+ */
+function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested): boolean {
+  if (status.commitLsn === lowestLsn && differsFromPageserver(status)) return true;
+  return status.commitLsn > lowestLsn && maxLsn(status.commitLsn, status.flushLsn) >= highestLsn;
 }
 
 /** Marks a witness that a compute has refilled as hollow, until its new WAL is proven to continue the pageserver's WAL. */

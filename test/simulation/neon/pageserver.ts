@@ -37,7 +37,7 @@ export class Pageserver {
   hasRemoteStorage = true;
   /** Timelines of which it has taken WAL that does not continue its own. */
   readonly corrupted = new Set<Timeline>();
-  /** For a timeline, a position at which a record begins in every history. The first shard reads on there, whatever it has. */
+  /** For a timeline, a position at which a record begins in every history. A shard reads on there, whatever it has. */
   readonly commonBoundaries = new Map<Timeline, number>();
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
@@ -109,12 +109,14 @@ export class Pageserver {
     return end > start && authorAt(log, end) !== authors[end];
   }
 
-  /** The last position before which it has one history, if it has two. */
+  /** The last position before which every shard has one history, if one has two. */
   joinOf(timeline: Timeline): number | undefined {
-    const { join, memory, authors } = this.of(timeline);
-    const isLeft =
-      join !== undefined && memory > join.at && join.authors.every((each, at) => authors[join.at + at] === each);
-    return isLeft ? join.at : undefined;
+    const joins = this.shardsOf(timeline).flatMap(({ join, memory, authors }) => {
+      const isLeft =
+        join !== undefined && memory > join.at && join.authors.every((each, at) => authors[join.at + at] === each);
+      return isLeft ? join.at : [];
+    });
+    return joins.length > 0 ? Math.min(...joins) : undefined;
   }
 
   /** Makes the timeline a branch at the ancestor's position. Its own WAL stays as it is. */
