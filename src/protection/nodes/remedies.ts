@@ -9,7 +9,7 @@ import { entryOf, idOf } from '../pods/cluster-view.ts';
 import { restoreReport, restoreState } from '../pods/layout.ts';
 import { nodeOfVolume } from '../pods/nodes.ts';
 import { isPinned, isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
-import { awaitedBefore } from '../pods/workloads.ts';
+import { awaitedBefore, holdsBackAnother } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
 import { whyCommandDoubts } from './next-pod-problem.ts';
@@ -134,7 +134,13 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
     (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
   );
   const isRepairHeld = absent.length > 0 && view.pods.some((pod) => awaitsRepair(view, pod));
-  return (absent.length > 1 || isLost || isRepairHeld) && !isRejoining && absent.every(isStuck);
+  const areSeveralDown = absent.length > 1 || absent.some((id) => holdsBackPod(view, id));
+  return (areSeveralDown || isLost || isRepairHeld) && !isRejoining && absent.every(isStuck);
+}
+
+/** Whether this safekeeper's pod keeps its StatefulSet from creating another one. The operator may never have seen that other safekeeper. */
+function holdsBackPod(view: Evidence, id: number): boolean {
+  return podsOf(view, id).some((pod) => holdsBackAnother(pod, view.pods, view.owners.get(pod)?.workload));
 }
 
 /**

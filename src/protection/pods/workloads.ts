@@ -31,6 +31,14 @@ export function comesAfter(slot: string | undefined, pod: Pod, workload: Workloa
   return set === workload.metadata.name && Number(ordinal) > ordinalOf(pod);
 }
 
+/** Whether an `OrderedReady` StatefulSet lacks a pod with a higher ordinal than `pod`, and so creates that pod only when `pod` is ready. */
+export function holdsBackAnother(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): boolean {
+  if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
+  const { replicas = 1, ordinals } = workload.spec;
+  const later = pods.filter(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, workload));
+  return later.length < (ordinals?.start ?? 0) + replicas - ordinalOf(pod) - 1;
+}
+
 /** The name of a pod that is not ready, and for which an `OrderedReady` StatefulSet would wait before it creates `pod` again. */
 export function awaitedBefore(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): string | undefined {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return undefined;
