@@ -55,7 +55,7 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
  * shards are known to agree, or after `joinedLsn`. The branch that the status has advised a person to create (`advisedBranchOf`) is left
  * out, because that person has just chosen its LSN.
  */
-export function branchesBetweenShards(
+export function branchesThatMayMix(
   timeline: TenantTimelineId,
   ingested: Ingested,
   known: Known,

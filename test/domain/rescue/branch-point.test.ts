@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
-import { branchesBetweenShards, branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
+import { branchesThatMayMix, branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
 import { advisedBranchOf } from '../../../src/domain/rescue/branches.ts';
 import { position, TIMELINE } from '../../support/domain/rescues.ts';
 
@@ -51,7 +51,7 @@ test('existing branches are in doubt if they begin after the shards last agreed,
   const doubtedOf = (known: object) => {
     const advised = { timelineId: advisedBranchOf(TIMELINE, branchPointOf(APART, known)), lsn: 2_000n };
     const branches = [{ timelineId: 'early', lsn: 300n }, { timelineId: 'late', lsn: 301n }, advised];
-    return branchesBetweenShards(TIMELINE, { ...APART, branches }, known);
+    return branchesThatMayMix(TIMELINE, { ...APART, branches }, known);
   };
   expect(doubtedOf({ baseline: agreed })).toEqual([]);
   expect(doubtedOf({ baseline: agreed, hadOutdatedVoters: true })).toEqual(['late']);

@@ -21,7 +21,7 @@ import {
   withoutDeleted,
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
-import { branchesBetweenShards } from '../../../domain/rescue/branch-point.ts';
+import { branchesThatMayMix } from '../../../domain/rescue/branch-point.ts';
 import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
 import type { BranchPoint } from '../../../domain/history/ingested.ts';
 import type { Acted, Observed } from '../steps.ts';
@@ -282,7 +282,7 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
   const ingested = cluster.pageservers?.positions.ingested(timeline);
   if (status.rescue?.phase === 'Retired' || ingested === undefined) return [];
   const known = { baseline: record.positions.baseline, hadOutdatedVoters: record.memberFacts.hadOutdatedVoters };
-  return branchesBetweenShards(timeline, ingested, known, rescue).filter(
+  return branchesThatMayMix(timeline, ingested, known, rescue).filter(
     (id) => entry.lostBranches?.includes(id) !== true,
   );
 }
