@@ -26,6 +26,8 @@ export interface Shard {
 export interface ShardTimeline {
   readonly timelineId: TimelineId;
   readonly isActive: boolean;
+  /** The position at which the timeline was created: its branch point, or the end of initdb's WAL. */
+  readonly createdLsn: Lsn;
   readonly lastRecordLsn: Lsn;
   readonly flushedLsn: Lsn;
   readonly uploadedLsn: Lsn;
@@ -69,6 +71,7 @@ const timelines = list(
       ancestor: ancestorId === undefined ? undefined : { timelineId: ancestorId, lsn: position('ancestor_lsn') },
       timelineId: field('timeline_id', timelineId),
       isActive: field('state', anything) === 'Active',
+      createdLsn: position(ancestorId === undefined ? 'initdb_lsn' : 'ancestor_lsn'),
       lastRecordLsn,
       flushedLsn: position('disk_consistent_lsn'),
       // The first is 0/0 after a restart.

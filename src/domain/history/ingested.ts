@@ -9,6 +9,8 @@ export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
   readonly uploadedLsn?: Lsn;
+  /** Whether the pageserver is still at the position at which the timeline was created. Undefined if only a stored position is known. */
+  readonly isUnwritten?: boolean;
   /** Whether the tenant has more than one shard. */
   readonly isSharded?: boolean;
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */

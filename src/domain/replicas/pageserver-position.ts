@@ -89,18 +89,14 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
 }
 
 /**
- * Whether the timeline may just be new, and has lost nothing: no replica has WAL, and the pageserver has nothing after its last upload.
- * Empty replicas are normal then, because a compute begins a new timeline at the pageserver's position. But if the pageserver has WAL
- * after its last upload, that WAL must have come from replicas.
+ * Whether the timeline may just be new, and has lost nothing: no replica has WAL, and the pageserver has read none since the timeline was
+ * created. Empty replicas are normal then, because a starting compute creates them before it writes.
  */
-function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // `uploadedLsn` is undefined if the operator has restarted and has not read the pageserver yet. In that case rely on `shortfall`, the
+function mayBeNew({ isUnwritten, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
+  // `isUnwritten` is undefined if the operator has restarted and has not read the pageserver yet. In that case rely on `shortfall`, the
   // stored note that all replicas were once behind the pageserver. That note shows that the timeline is not new.
-  const hasIngested =
-    uploadedLsn === undefined
-      ? shortfall !== undefined
-      : uploadedLsn !== INVALID_LSN && lowestLsn > uploadedLsn + PAGE_HEADER_BYTES_MAX;
-  return !hasIngested && replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN);
+  const hasNoWal = ({ status }: Replica) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN;
+  return (isUnwritten ?? shortfall === undefined) && replicas.every(hasNoWal);
 }
 
 function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestLsn, highestLsn }: Ingested) {

@@ -4,7 +4,7 @@ import { commonLength, type Log, prefixOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Pageserver } from '../neon/pageserver.ts';
 import { Postgres } from '../neon/postgres.ts';
-import type { Safekeeper } from '../neon/safekeeper.ts';
+import { type Safekeeper, setAsideOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
@@ -128,12 +128,24 @@ export class RescueChecks {
           kind: '"Safe" while the pageserver cannot go on',
           detail: `${describeLeft(world, timeline)}; ${resources.describe(timeline)}`,
           assuming: {
-            'A timeline was seen': knowledge.of(timeline).exists,
+            'A timeline was seen': knowledge.of(timeline).exists && !this.looksNew(timeline),
             'Members were seen': knowledge.knowsMembers(timeline),
             'A rollback shows': !timeline.hasLostCommits || timeline.acknowledged.end < pageserver.of(timeline).memory,
           },
         };
     }
+  }
+
+  /** Nothing differs from a timeline that no compute has written to yet, and the operator has never seen it otherwise. */
+  private looksNew(timeline: Timeline): boolean {
+    const { read, stored } = this.knowledge.of(timeline).commits;
+    const replicas = this.world.neon.safekeepers.flatMap(({ disk }) => [
+      disk.get(timeline),
+      setAsideOf(disk, timeline),
+    ]);
+    const logs = [...read.values(), ...stored.values(), ...replicas.flatMap((each) => each?.log ?? [])];
+    const isUnread = this.pageserver.shardsOf(timeline).every(({ memory }) => memory === 1);
+    return isUnread && !timeline.remoteEnd && logs.every(({ end }) => end === 0);
   }
 
   /** A person has given it up, and the pageserver can really not go on from its replicas. */

@@ -304,6 +304,7 @@ export class Pageserver {
       ancestor_lsn: ancestor ? formatPosition(branchPoint!) : null,
       timeline_id: timeline.id,
       state: 'Active',
+      initdb_lsn: formatPosition(1),
       last_record_lsn: formatPosition(memory),
       prev_record_lsn: shard > 0 || this.isStartable(timeline) ? formatPosition(memory - 1) : '0/0',
       disk_consistent_lsn: formatPosition(uploaded),
