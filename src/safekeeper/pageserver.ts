@@ -26,8 +26,8 @@ export interface Shard {
 export interface ShardTimeline {
   readonly timelineId: TimelineId;
   readonly isActive: boolean;
-  /** The position at which the timeline was created: its branch point, or the end of initdb's WAL. */
-  readonly createdLsn: Lsn;
+  /** Whether the shard has read no WAL since the timeline was created. */
+  readonly isUnwritten: boolean;
   readonly lastRecordLsn: Lsn;
   readonly flushedLsn: Lsn;
   readonly uploadedLsn: Lsn;
@@ -62,6 +62,12 @@ const shards = list(
   })),
 );
 
+/**
+ * `initdb_lsn` is where initdb's last WAL record, a checkpoint, begins. A new timeline's position is where that record ends. The record has
+ * 120 bytes, and a page header of 24 bytes may lie within it. No further record with data fits into this many bytes.
+ */
+const INITDB_CHECKPOINT_BYTES_MAX = 144n;
+
 const timelines = list(
   record<ShardTimeline>((field) => {
     const position = (name: string) => field(name, optional(lsn, INVALID_LSN));
@@ -71,7 +77,9 @@ const timelines = list(
       ancestor: ancestorId === undefined ? undefined : { timelineId: ancestorId, lsn: position('ancestor_lsn') },
       timelineId: field('timeline_id', timelineId),
       isActive: field('state', anything) === 'Active',
-      createdLsn: position(ancestorId === undefined ? 'initdb_lsn' : 'ancestor_lsn'),
+      isUnwritten:
+        lastRecordLsn <=
+        (ancestorId === undefined ? position('initdb_lsn') + INITDB_CHECKPOINT_BYTES_MAX : position('ancestor_lsn')),
       lastRecordLsn,
       flushedLsn: position('disk_consistent_lsn'),
       // The first is 0/0 after a restart.

@@ -72,6 +72,23 @@ test('the shards of a tenant are summed up, each from its newest attachment', as
   await expect(all.uploads.setting(ID.tenantId, signal)).rejects.toThrow('spec.storageController');
 });
 
+test.each([
+  ['a new timeline', { initdb_lsn: '0/1696070' }, '0/16960E8', true],
+  ['a new timeline whose checkpoint crosses a page', { initdb_lsn: '0/1697FC0' }, '0/1698050', true],
+  ['a timeline with one commit', { initdb_lsn: '0/1696070' }, '0/1696110', false],
+  [
+    'a new branch',
+    { initdb_lsn: '0/1696070', ancestor_timeline_id: OTHER, ancestor_lsn: '0/2000100' },
+    '0/2000100',
+    true,
+  ],
+  ['a branch with one commit', { ancestor_timeline_id: OTHER, ancestor_lsn: '0/2000100' }, '0/2000128', false],
+  ['a timeline whose start is not reported', {}, '0/16960E8', false],
+])('whether the pageserver has read WAL of %s', async (_what, origin, at, isUnwritten) => {
+  await using all = await pageservers({ '/tenant': [shard()], '/timeline': [info(at, at, origin)] });
+  expect(all.answer).toMatchObject({ isUnwritten });
+});
+
 test('an outdated attachment does not count while the pageserver with the newer one is silent', async () => {
   const attached: Record<string, unknown> = { 'http://old': [shard('', 5)], 'http://new': [shard('', 6)] };
   const http = {

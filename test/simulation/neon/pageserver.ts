@@ -1,3 +1,4 @@
+import { formatLsn, lsn } from '../../../src/domain/lsn.ts';
 import { json, NO_ROUTE, type Server } from '../machine/network.ts';
 import { type Author, authorAt, type Log } from './log.ts';
 import type { Neon } from './neon.ts';
@@ -11,6 +12,8 @@ export const PAGESERVER_URL = 'http://pageserver.invalid:9898';
 /** Of Neon: `compaction_period`, at the end of which layers are flushed. */
 const HOUSEKEEPING_MS = 20_000;
 const SECOND_SHARD_UPLOAD_MS = 7_000;
+/** `initdb_lsn` is where initdb's last record begins, and a new timeline's position is where that record ends. */
+const INITDB_CHECKPOINT_BYTES = 120;
 
 interface Position {
   memory: number;
@@ -304,7 +307,7 @@ export class Pageserver {
       ancestor_lsn: ancestor ? formatPosition(branchPoint!) : null,
       timeline_id: timeline.id,
       state: 'Active',
-      initdb_lsn: formatPosition(1),
+      initdb_lsn: formatLsn(lsn(BigInt(bytesAt(1) - INITDB_CHECKPOINT_BYTES))),
       last_record_lsn: formatPosition(memory),
       prev_record_lsn: shard > 0 || this.isStartable(timeline) ? formatPosition(memory - 1) : '0/0',
       disk_consistent_lsn: formatPosition(uploaded),

@@ -411,7 +411,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     lowestLsn: ends.reduce(minLsn),
     highestLsn: ends.reduce(maxLsn),
     uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
-    isUnwritten: shards.every(({ createdLsn, lastRecordLsn }) => lastRecordLsn === createdLsn),
+    isUnwritten: shards.every(({ isUnwritten }) => isUnwritten),
     isSharded: shards.length > 1,
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
     // Ask only shard 0 whether a compute can start, because the compute gets its base backup from that shard.
