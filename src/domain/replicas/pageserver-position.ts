@@ -20,7 +20,7 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
  * Whether the replica must stay hollow until it is proven to continue the pageserver's history. Say that all replicas were behind the
  * pageserver, and a compute has since filled this replica past the pageserver's position. The compute's WAL may differ from the WAL that
  * was lost. Either of two facts proves that it does not: the replica has the pageserver's last commit, or every shard has advanced since
- * the loss was found. Neither fact counts if the search for a join (see history/joined.ts) was inconclusive.
+ * the loss was found.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -29,7 +29,6 @@ export function awaitsPageserver(
 ): boolean {
   if (status === undefined || ingested?.shortfall === undefined) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
-  if (status.sharedCommit?.join?.kind === 'Unknown') return true;
   // Only the first shard reports its last commit. That commit proves nothing about a shard at another position.
   if (lowestLsn === highestLsn && hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
   const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
@@ -52,6 +51,14 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
   return status.commitLsn > lowestLsn && maxLsn(status.commitLsn, status.flushLsn) >= highestLsn;
 }
 
+/**
+ * Whether the pageserver may have appended this replica's WAL to WAL of another history, because the search for such a join (see
+ * history/joined.ts) was inconclusive. The facts that {@link awaitsPageserver} accepts as proof hold after a join too.
+ */
+export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
+  return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
+}
+
 /** Marks a witness that a compute has refilled as hollow, until its new WAL is proven to continue the pageserver's WAL. */
 export function judgeByShortfall(
   ingested: Ingested | undefined,
@@ -60,7 +67,7 @@ export function judgeByShortfall(
 ): readonly Replica[] {
   const message = 'a compute has sent this replica WAL again, but the pageserver has read none of it';
   return replicas.map((replica) =>
-    isWitness(replica) && awaitsPageserver(replica, recorded, ingested)
+    isWitness(replica) && (awaitsPageserver(replica, recorded, ingested) || mayHideJoin(replica, ingested))
       ? { ...replica, state: 'Hollow', message }
       : replica,
   );

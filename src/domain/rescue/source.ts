@@ -6,7 +6,7 @@ import { INVALID_LSN, type Lsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
-import { awaitsPageserver, reachesPageserver } from '../replicas/pageserver-position.ts';
+import { awaitsPageserver, mayHideJoin, reachesPageserver } from '../replicas/pageserver-position.ts';
 import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
@@ -206,9 +206,14 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
+  // A replica that may hide a join can be the survivor if the baseline has noted a loss: the replica then stays hollow until a person has
+  // read the plan's warning and agreed. Without that note, the replica would count as intact as soon as the plan has a survivor.
+  const isDoubted = (replica: Replica) =>
+    awaitsPageserver(replica, recorded, ingested) ||
+    (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);
   const usable = candidates.flatMap((replica) => {
     const { id, status } = replica;
-    if (status === undefined || isRelay(status) || awaitsPageserver(replica, recorded, ingested)) return [];
+    if (status === undefined || isRelay(status) || isDoubted(replica)) return [];
     const flushLsn = soundEnd(baseline, status);
     // A replica whose term history contradicts the baseline is skipped only if it has WAL after the point where the two diverge.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;

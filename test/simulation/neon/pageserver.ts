@@ -36,6 +36,8 @@ export class Pageserver {
   isSharded = false;
   /** As without a broker. */
   takesNoWal = false;
+  /** The time of a commit before this position cannot be looked up any more. */
+  collectedUntil = 0;
   /** Whether safekeepers upload their whole segments. */
   hasRemoteStorage = true;
   /** Timelines of which it has taken WAL that does not continue its own. */
@@ -292,6 +294,7 @@ export class Pageserver {
   private timeOf(timeline: Timeline, asked: number) {
     const { authors, memory } = this.of(timeline);
     const position = Math.floor(asked);
+    if (position < this.collectedUntil) return { ...refusal(500, 'garbage collected'), headers: this.headers };
     const author = position > 1 && position <= memory ? authors[position] : undefined;
     if (author === undefined) return { ...refusal(412, 'not found'), headers: this.headers };
     const timeUs = this.commitTimeUs(author, position);

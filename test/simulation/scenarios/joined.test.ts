@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { rescueOf } from '../checks/truth.ts';
+import { scenario } from '../play.ts';
+import type { World } from '../world.ts';
+
+const UNPROTECTED = { pageserver: true, isProtected: false, timelines: 1, busy: 1, inventory: 'All' } as const;
+
+/** Only the pageserver's position shows the loss, because no operator has seen the lost commits. Then a compute starts. */
+async function joinUnseenCommits(world: World, isForkCollected = false): Promise<void> {
+  const { neon, operator, pageserver, inService } = world;
+  const [timeline] = neon.timelines;
+  timeline.compute = undefined;
+  await world.pass(200);
+  operator.kill();
+  world.backUp();
+  neon.startCompute(timeline);
+  await world.pass(10);
+  timeline.compute = undefined;
+  await world.pass(2);
+  for (const each of inService) world.deletePod(each);
+  for (const each of inService) world.rollBack(each);
+  operator.start();
+  await world.pass(60);
+  expect(world.resources.describe(timeline)).toMatch(/^QuorumLost/);
+  if (isForkCollected) pageserver.collectedUntil = pageserver.of(timeline).memory;
+  pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
+  neon.startCompute(timeline);
+  await world.pass(60);
+  expect(pageserver.joinOf(timeline)).toBeDefined();
+}
+
+test('a join of two histories is found, although no operator has seen the lost commits', () =>
+  scenario(UNPROTECTED, async (world) => {
+    await joinUnseenCommits(world);
+    expect(rescueOf(world, world.neon.timelines[0])).toMatchObject({ refusal: 'HistoriesJoined' });
+  }));
+
+test('if the search for a join fails, the plan warns of one, and no branch after it is advised', () =>
+  scenario(UNPROTECTED, async (world) => {
+    await joinUnseenCommits(world, true);
+    expect(await world.within(120, () => world.resources.saysSafe), world.resources.describe()).toBe(false);
+    const { isUnproven, walReplacedBytes, command } = rescueOf(world, world.neon.timelines[0]);
+    expect([isUnproven, walReplacedBytes > 0, command]).toEqual([true, true, undefined]);
+  }));
