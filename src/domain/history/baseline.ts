@@ -102,7 +102,9 @@ export interface ReplacedSpan {
 }
 
 /** Whether two histories have commits: on different replicas, or joined in the pageserver. */
-export function hasTwoHistories(baseline: Baseline | undefined): boolean {
+export function hasTwoHistories(
+  baseline: { readonly conflict?: unknown; readonly joinedLsn?: unknown } | undefined,
+): boolean {
   return (baseline?.conflict ?? baseline?.joinedLsn) !== undefined;
 }
 

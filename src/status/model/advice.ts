@@ -2,6 +2,7 @@ import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
 import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import type { Quote } from '../../domain/next-steps/cluster-steps.ts';
 import { marked } from '../../domain/next-steps/way.ts';
 import { offerRescue, RESCUE_TERMS, TWO_HISTORIES_TERMS } from '../../domain/next-steps/lost-quorum.ts';
@@ -58,14 +59,10 @@ function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Adv
   const obstacles = isRescuable(timeline) ? [] : obstacleToRescue(timeline, context);
   if (obstacles.length > 0) return obstacles;
   const offer = offerRescue(isRescuable(timeline), { kind: 'RescueTimeline' });
-  const terms = hasTwoHistories(timeline) ? TWO_HISTORIES_TERMS : RESCUE_TERMS;
+  const terms = hasTwoHistories(timeline.status?.baseline) ? TWO_HISTORIES_TERMS : RESCUE_TERMS;
   // If the rescue cannot begin, the command only shows the plan, and so has no price.
   const { text } = isRescuable(timeline) ? marked({ ...terms, ...offer }) : offer;
   return [{ text: `${text}:`, command: commandFor(timeline, offer.action, context) }];
-}
-
-export function hasTwoHistories({ status }: SafekeeperTimeline): boolean {
-  return (status?.baseline?.conflict ?? status?.baseline?.joinedLsn) !== undefined;
 }
 
 /** Whether `rescue` would begin the timeline's plan. */

@@ -1,3 +1,4 @@
+import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import { labels } from '../../api/names.ts';
 import { nodeOutagesOf } from '../../api/outage-messages.ts';
 import { isDecidable } from '../../api/rescue.ts';
@@ -15,7 +16,6 @@ import {
   advisedCommand,
   alternativeOf,
   commandFor,
-  hasTwoHistories,
   isPaused,
   isPausedItself,
   isRescuable,
@@ -67,7 +67,9 @@ function lostQuorums({ groups }: ClusterFacts, context: ViewContext): Found[] {
   const lost = groups.filter(needsRescue);
   const undecided = lost.filter((group) => !isBeingRescued(group));
   const isAnyRescuable = undecided.some(({ example }) => isRescuable(example));
-  const kind = undecided.every(({ example }) => hasTwoHistories(example)) ? 'TwoHistories' : 'DisksLost';
+  const kind = undecided.every(({ example }) => hasTwoHistories(example.status?.baseline))
+    ? 'TwoHistories'
+    : 'DisksLost';
   return [
     ...when(undecided.length > 0, { kind, isRescuable: isAnyRescuable, about: undecided[0] }),
     ...when(undecided.length < lost.length, { kind: 'RescueUnderWay' }),

@@ -2,7 +2,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
 import { countOf } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
-import { hasTwoHistories } from './advice.ts';
+import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import { clusterKeyOf } from './scope.ts';
 import { isUnavailable, reasonOf, type Severity, severityOf } from './severity.ts';
 import { compareWorst } from './worst.ts';
@@ -42,7 +42,7 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
     describeFaults(timeline),
     spec.recovery?.gracePeriod,
     obstacle,
-    hasTwoHistories(timeline) ? 'TwoHistories' : undefined,
+    hasTwoHistories(timeline.status?.baseline) ? 'TwoHistories' : undefined,
     status?.alternative === undefined ? undefined : 'Alternative',
     // Of repairs that wait for each other only some have a way out.
     reasonOf(timeline) === 'ReplicaHollow' ? status?.advice?.text : undefined,

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { parseDecision } from '../../../src/domain/rescue/decision.ts';
-import { planRescue, type RescueInput, restartsOf } from '../../../src/domain/rescue/rescue-plan.ts';
+import { planRescue } from '../../../src/domain/rescue/plan-rescue.ts';
+import { type RescueInput, restartsOf } from '../../../src/domain/rescue/rescue-plan.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { LOWERED_START_LSN, withoutTrace } from '../../../src/domain/rescue/seed.ts';
 import { beginRescue } from '../../../src/domain/rescue/transitions.ts';

@@ -3,7 +3,8 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY } from '../../../src/domain/recovery/recovery-memory.ts';
 import { decisionFor, judgeDecision, parseDecision } from '../../../src/domain/rescue/decision.ts';
 import { foreignBytesOf } from '../../../src/domain/rescue/foreign-compute.ts';
-import { lostBytesOf, needsRescue, planRescue } from '../../../src/domain/rescue/rescue-plan.ts';
+import { needsRescue, planRescue } from '../../../src/domain/rescue/plan-rescue.ts';
+import { lostBytesOf } from '../../../src/domain/rescue/rescue-plan.ts';
 import { CORRUPT, LOST, NOW_MS, SILENT, statusOf } from '../../support/domain/observations.ts';
 import {
   ALL_LOST,

@@ -3,7 +3,8 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { baselineFrom } from '../../../src/domain/history/baseline.ts';
 import { needsNobody } from '../../../src/domain/rescue/decision.ts';
-import { planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
+import { planRescue } from '../../../src/domain/rescue/plan-rescue.ts';
+import type { RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import { ids, inspected, LOST, observe, planInput, present, statusOf } from './observations.ts';
 
 export type Answers = Record<number, Answer>;

@@ -5,9 +5,8 @@ import type { Logger } from '../../../base/log.ts';
 import type { Veto } from '../../../domain/recovery/actions.ts';
 import { decisionFor, judgeDecision, mayObject, needsNobody, parseDecision } from '../../../domain/rescue/decision.ts';
 import { foreignBytesOf } from '../../../domain/rescue/foreign-compute.ts';
+import { needsRescue, planRescue } from '../../../domain/rescue/plan-rescue.ts';
 import {
-  needsRescue,
-  planRescue,
   refusesUnseenCompute,
   type RescueInput,
   type RescuePlan,

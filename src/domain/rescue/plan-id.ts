@@ -1,0 +1,80 @@
+import { createHash } from 'node:crypto';
+import type { Baseline } from '../history/baseline.ts';
+import { formatTenantTimelineId, type SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
+import { type Draft, type EarlierPlan, lostBytesOf, type RescueInput, type RescueRefusal } from './rescue-plan.ts';
+
+// Gives a rescue's plan its id. A person's decision names that id, and so holds only for the loss that the person has seen.
+
+const ID_HEX_DIGITS = 12;
+
+/**
+ * Computes the plan's id: a hash of the timeline, the LSN up to which WAL is kept, and all that is given up. If the plan differs from the
+ * earlier plan only by keeping more WAL, it keeps the earlier id, so that a person's decision stays valid.
+ */
+export function identify(
+  { timeline, members, replicas, decision }: RescueInput,
+  plan: Draft,
+  salt: string,
+  earlier?: EarlierPlan,
+) {
+  const { survivor, absent, deletes, pageserverLsn, lostBranches } = plan;
+  const given = [members.sets.join('|'), members.membership.generation, absent.join('+'), deletes.join('+')];
+  const boundAt = (lsn: Lsn, from = survivor) => [
+    salt,
+    from,
+    ...given,
+    lostBytesOf({ ...plan, lsn }),
+    pageserverLsn === undefined,
+  ];
+  const hash = (parts: readonly unknown[]) =>
+    createHash('sha256').update(parts.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS);
+  const idOf = (keepLsn: Lsn, lsn = plan.lsn, from = survivor) =>
+    hash([...boundAt(lsn, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
+  if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
+  // Release 0.1.1 of the operator hashed fewer fields into the id. Still accept a decision for a plan that was stored by that release.
+  const isOfRelease =
+    decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
+  // While a compute writes, a different replica may be the most advanced at each read. So the id stays the same if the survivor changes to
+  // another replica whose last WAL is from the same term.
+  const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
+  const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
+  // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
+  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so two cases have to be tried:
+  // - The additional WAL is new commits. As many bytes are lost as before, so count them from `plan.lsn`.
+  // - The earlier plan counted the additional WAL as lost. To get the earlier number, count the lost bytes from `earlier.keepLsn`.
+  const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
+    equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
+  );
+  return isOfRelease || hasOnlyGained
+    ? { id: earlier.id, keepLsn: earlier.keepLsn }
+    : { id: idOf(plan.lsn), keepLsn: plan.lsn };
+}
+
+/**
+ * The version of the plan from which the plan's id is computed. It leaves out a loss that grows with every commit. Otherwise the id would
+ * change all the time, and no decision would ever match it.
+ */
+export function withoutGrowingLoss(
+  plan: Draft,
+  refusal: RescueRefusal | undefined,
+  baseline: Baseline | undefined,
+): Draft {
+  // With these refusals the timeline can only be retired. Retiring deletes no WAL, so the id need not cover the size of the loss. That size
+  // may still be growing: a compute may be writing to a replica that the rescue cannot use, or writing WAL that only some shards read.
+  if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
+    return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
+  // If the baseline follows a compute that started on outdated replicas, `committedLsn` grows with each commit of that compute. The plan
+  // gives up all those commits anyway.
+  const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
+  return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
+}
+
+/**
+ * Adds the id of the last rescue to the salt, unless the salt has that id already. The salt is the last handled annotation, so it does not
+ * change when `autoRescue` begins a rescue without an annotation. If an idle timeline were then lost again, the new plan would get the id
+ * of the last rescue, and what is stored about that rescue would be applied to the new one.
+ */
+export function withLastRescue(salt: string, lastId = ''): string {
+  return salt.includes(lastId) ? salt : `${salt} ${lastId}`;
+}

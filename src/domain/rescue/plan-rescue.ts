@@ -1,0 +1,169 @@
+import { hasWal } from '../history/history.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
+import type { Planned } from '../recovery/recovery-plan.ts';
+import { knownCommit } from '../replicas/forgotten-commits.ts';
+import { isUnheard, isWitness } from '../replicas/replica-state.ts';
+import type { Term } from '../term.ts';
+import { branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
+import { knownForeignTerm } from './foreign-compute.ts';
+import { identify, withLastRescue, withoutGrowingLoss } from './plan-id.ts';
+import { refusalOf, refusalOfPageserver } from './refusals.ts';
+import { mayStorageDiffer } from './remote-history.ts';
+import {
+  type Draft,
+  type EarlierPlan,
+  readerOf,
+  type RescueInput,
+  type RescuePlan,
+  showsCompute,
+  skipsRemoteWal,
+} from './rescue-plan.ts';
+import { isBeyond } from './seed.ts';
+import { chooseSource, isAbsent } from './source.ts';
+
+// Plans a rescue: what is left of a timeline whose quorum is lost, and at which LSN it would go on ("A rescue" in
+// docs/internals/rescue.md).
+
+const RESCUED: ReadonlySet<string> = new Set([
+  'QuorumLost',
+  'AllReplicasLost',
+  'StormBrake',
+  'RecoveryDisabled',
+  'WaitingForWitnesses',
+  // A hollow or damaged replica calls for a rescue too if its repair needs an unreachable member, because that member may never return.
+  'ReplicaHollow',
+  'ReplicaDamaged',
+]);
+
+/**
+ * Whether the timeline needs a rescue: too few witnesses are left for a recovery, and at least one replica is known to be lost or bad.
+ * Members that are merely unreachable call for no rescue. The exception is that the stored plan, `earlier`, has a `foreignTerm`. The
+ * timeline then keeps a plan while the members are unreachable, because nothing but the plan stores that term.
+ */
+export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
+  return (
+    'reason' in plan &&
+    RESCUED.has(plan.reason) &&
+    members !== undefined &&
+    !hasWitnessBound(members, witnessesOf(replicas)) &&
+    (earlier?.foreignTerm !== undefined || replicas.some((replica) => !isWitness(replica) && !isUnheard(replica)))
+  );
+}
+
+/**
+ * Plans a rescue, as a pure function. `salt` is the last value of the annotation `safekeeper.dev/rescue` that the operator has handled. The
+ * plan's id is a hash that includes `salt`, so an old annotation never matches the plan for a later loss.
+ */
+export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
+  const input = withoutMixedStorage(given);
+  const joinedLsn = input.baseline?.joinedLsn;
+  if (joinedLsn !== undefined) return planAfterJoin(input, joinedLsn, salt);
+  const { replicas, pageserver, remoteLsn, managed, baseline } = input;
+  const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const foreignTerm = knownForeignTerm(input, earlier?.foreignTerm);
+  const committedLsn = furthestCommit(input, foreignTerm, earlier);
+  const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
+  const replacedBytes = (baseline?.replacedBytes ?? 0n) + tailBytes;
+  const isSkipped = skipsRemoteWal(input, { survivor, lsn, replacedBytes, foreignTerm });
+  const plan = {
+    survivor,
+    source,
+    lsn,
+    committedLsn,
+    lostBranches: lostBranchesOf(input, lsn, earlier),
+    pageserverLsn: position?.highestLsn,
+    remoteLsn: isSkipped ? INVALID_LSN : remoteLsn,
+    unusedRemoteLsn: input.unusedRemoteLsn,
+    readsPartialSegments: survivor === undefined && !isSkipped && readerOf(input) !== undefined,
+    hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
+    foreignTerm,
+    replacedBytes,
+    absent: replicas.flatMap((replica) => (isAbsent(replica) ? replica.id : [])),
+    deletes: replicas.flatMap(({ id, status }) =>
+      survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
+    ),
+  };
+  const refusal = refusalOf(input, plan);
+  const bound = withoutGrowingLoss(plan, refusal, baseline);
+  return { ...plan, ...identify(input, bound, withLastRescue(salt, baseline?.rescue), earlier), refusal };
+}
+
+/**
+ * The plan for a timeline whose pageserver has joined two histories. Such a timeline can only be retired, and its database goes on in a new
+ * branch. The plan lists no lost branch, because the operator cannot tell exactly at which LSN the pageserver has changed from one history
+ * to the other. Instead, the branches that begin after `joinedLsn` are marked as in doubt when the timeline is retired.
+ */
+function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): RescuePlan {
+  const { pageserver, baseline } = input;
+  const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const lsn = minLsn(joinedLsn, position?.lowestLsn ?? joinedLsn);
+  const plan: Draft = {
+    survivor: undefined,
+    source: undefined,
+    lsn,
+    committedLsn: furthestCommit(input, undefined, undefined),
+    lostBranches: [],
+    pageserverLsn: position?.highestLsn,
+    remoteLsn: INVALID_LSN,
+    unusedRemoteLsn: undefined,
+    readsPartialSegments: false,
+    hasCompute: false,
+    foreignTerm: undefined,
+    replacedBytes: baseline?.replacedBytes ?? 0n,
+    absent: [],
+    deletes: [],
+  };
+  const refusal = refusalOfPageserver(pageserver) ?? 'HistoriesJoined';
+  return { ...plan, ...identify(input, withoutGrowingLoss(plan, refusal, baseline), salt), refusal };
+}
+
+function withoutMixedStorage(input: RescueInput): RescueInput {
+  return mayStorageDiffer(input.baseline) ? { ...input, remoteLsn: INVALID_LSN, readers: undefined } : input;
+}
+
+/**
+ * The furthest LSN that is known to have been committed. That includes branch points, and a position that the
+ * pageserver once had and has lost since.
+ */
+function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earlier: EarlierPlan | undefined): Lsn {
+  const { replicas, baseline, pageserver } = input;
+  const known = replicas.flatMap(({ status }) =>
+    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
+  );
+  const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
+  // If a compute has replaced known WAL, count only the commits of the new history. The replaced commits are counted in `replacedBytes`.
+  // The WAL before the new history's start was committed too, even if the replicas have forgotten their commit position in a crash.
+  if (baseline?.replacedBytes !== undefined) return maxLsn(ofReplicas, baseline.startLsn);
+  const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
+  const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
+  const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
+  const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
+  const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
+  // Count the position of the furthest shard as well. WAL that only some shards have is lost, unless the other shards can still read it
+  // from somewhere.
+  const isUneven = pageserver.kind === 'Position' && pageserver.lowestLsn < pageserver.highestLsn;
+  const aheadLsn = isUneven ? pageserver.highestLsn : INVALID_LSN;
+  return [recordedLsn, committedLsn, lost, aheadLsn, ...branchPoints].reduce(maxLsn, ofReplicas);
+}
+
+/**
+ * Whether `committedLsn` is a commit of a compute that has started on outdated replicas. The rescue gives up all commits of that compute
+ * anyway, so the plan does not count them. Otherwise each new commit would change the plan's id, and no decision would ever match.
+ */
+function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
+  return [...recorded.values()].some(
+    (each) => each.commitLsn === committedLsn && each.lastLogTerm === earlier?.foreignTerm,
+  );
+}
+
+/**
+ * The branches that are lost under this plan. The branches that the earlier plan listed as lost stay listed in two cases:
+ * - The pageserver reports no position, so the operator cannot list the branches again.
+ * - A compute has replaced known WAL. Once new WAL has passed a branch point, only the earlier plan shows that the branch is lost.
+ */
+function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
+  const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';
+  const beyond = branchesBeyond(pageserver, lsn).map(({ timelineId }) => timelineId);
+  return [...new Set([...beyond, ...(isKept ? (earlier?.lostBranches ?? []) : [])])].sort().slice(0, LOST_BRANCHES_MAX);
+}

@@ -1,0 +1,52 @@
+import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { areMajority } from '../membership.ts';
+import type { ReplicaStatus } from '../observation.ts';
+import type { Replica } from '../replicas/replica-state.ts';
+import { hasFilledSegment } from './remote-history.ts';
+import { type Draft, type RescueInput, type RescueRefusal, restartsOf } from './rescue-plan.ts';
+import { isBeyond } from './seed.ts';
+
+// Decides whether a planned rescue can begin.
+
+export function refusalOf(input: RescueInput, plan: Draft): RescueRefusal | undefined {
+  const { pageserver, members, unrestartable = [] } = input;
+  const present = members.all.filter((id) => !plan.absent.includes(id));
+  if (!areMajority(present, members.sets)) return 'TooFewSafekeepers';
+  const refusal =
+    refusalOfPageserver(pageserver) ?? (plan.survivor === undefined ? refusalOfSeeds(input, plan) : undefined);
+  const isStuck = restartsOf(input, plan).some((id) => unrestartable.includes(id));
+  return refusal ?? (isStuck ? 'PodNotRestartable' : undefined);
+}
+
+export function refusalOfPageserver({ kind }: RescueInput['pageserver']): RescueRefusal | undefined {
+  if (kind === 'Unknown') return 'PageserverUnreachable';
+  return kind === 'NoTimeline' ? 'NotOnPageserver' : undefined;
+}
+
+function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefined {
+  const { pageserver, members, replicas, membership, managed, baseline } = input;
+  if (pageserver.kind !== 'Position') return 'PageserverNotNamed';
+  if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
+  const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
+  const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
+  // Refuse if a replica has usable WAL after all that the pageserver can get. Say that the plan keeps the WAL up to 0/300, and a replica
+  // has WAL from 0/400 to 0/500. WAL from remote storage can fill that gap, so it normally counts. It does not count if a compute that
+  // started on outdated replicas has overwritten a segment there, because the rescue then does not use remote storage.
+  const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
+  const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
+  if (
+    replicas.some(
+      ({ status }) => status !== undefined && isBeyond(status, { lsn: reachedFor(status), foreignTerm }, baseline),
+    )
+  )
+    return 'WalBehindGap';
+  const needsExclusion = ({ id, status }: Replica) =>
+    !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
+  if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
+  // Refuse if the pageserver's shards are at different positions, but only if nothing can still bring them to the same position. WAL in
+  // remote storage, a source replica or a running compute may do that, but not a compute that the rescue refuses.
+  const mayResume = plan.hasCompute && foreignTerm === undefined;
+  const isFinal =
+    plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !mayResume && plan.source === undefined;
+  return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;
+}
