@@ -83,7 +83,7 @@ function addLimitOptions(command: Command): Command {
   const { requestHeadersTimeoutMs, requestTimeoutMs, connectionIdleTimeoutMs } = limits;
   return command
     .option('--max-connections <number>', 'most connections that may be open at once', parseCount, connectionsMax)
-    .option('--max-body-bytes <number>', 'longest request body', parseCount, requestBodyBytesMax)
+    .option('--max-body-bytes <number>', 'largest request body that is accepted', parseCount, requestBodyBytesMax)
     .addOption(
       durationOption(
         '--headers-timeout',
@@ -91,7 +91,9 @@ function addLimitOptions(command: Command): Command {
         requestHeadersTimeoutMs,
       ),
     )
-    .addOption(durationOption('--request-timeout', 'time for a request with its body', requestTimeoutMs))
+    .addOption(
+      durationOption('--request-timeout', 'how long a client may take to send a whole request', requestTimeoutMs),
+    )
     .addOption(durationOption('--idle-timeout', 'time that an idle connection stays open', connectionIdleTimeoutMs));
 }
 

@@ -46,9 +46,9 @@ export function checkCommand(program: string): Command {
     command,
     [
       [`${program} check -A`, 'find safekeepers and what endangers them, also before anything is installed'],
-      [`${program} check -n neon | kubectl apply -f -`, 'protect them'],
+      [`${program} check -n neon | kubectl apply -f -`, 'protect the safekeepers in the namespace neon'],
     ],
-    'Exit codes: 0 protected (or only a first test of the restore container is outstanding), or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
+    'Exit codes: 0 protected (or the only finding is that the restore container is not tested yet), or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
   );
 }
 
@@ -116,7 +116,7 @@ async function patchesOf(
   if (image === undefined)
     throw new Failure(
       'NoOperator',
-      "--patch takes the image from the operator's Deployment, which was not found: install it first",
+      "--patch takes the image from the operator's Deployment, which was not found: install the operator first",
     );
   if (view?.spec.source.kind !== 'pods')
     throw new Failure(

@@ -51,7 +51,7 @@ async function writeFiles(directory: string, files: readonly CrdFile[]): Promise
     const present = isFile ? await readFile(path, 'utf8').catch(fail) : '';
     if (isReplaceable(file, present)) await writeFile(path, file.text).catch(fail);
     else if (files.includes(file))
-      throw new Failure('NotWritten', `${path} has other content than this CRD: move it away`);
+      throw new Failure('NotWritten', `${path} exists and holds something other than this CRD: move the file away`);
     else
       print(
         process.stderr,
@@ -67,8 +67,8 @@ export function crdsCommand(): Command {
     .option('--output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
     .option(
       '-o, --output <format>',
-      'json prints JSON; yaml prints YAML and also writes the directory yaml; any other word is a directory to ' +
-        'write, like --output-dir',
+      'json prints JSON; yaml prints YAML and also writes the files to ./yaml; any other value is the directory ' +
+        'for the files, as with --output-dir',
     )
     .action(async (flags: { outputDir?: string; output?: string }) => {
       const isFormat = flags.output === 'yaml' || flags.output === 'json';

@@ -44,10 +44,10 @@ const EXAMPLES: readonly Example[] = [
     'safekeeper-operator inspect --remote-storage s3://bucket/safekeeper --tenant ID --timeline ID',
     'how far the WAL of a timeline reaches in remote storage',
   ],
-  ["safekeeper-operator inspect /data --json | jq '.timelines[].findings[]'", 'for programs'],
+  ["safekeeper-operator inspect /data --json | jq '.timelines[].findings[]'", 'list the findings as JSON, for scripts'],
 ];
 const EXIT_CODES =
-  'Exit codes: 0 sound, 1 something is wrong, 2 bad usage or no data directory. Nothing is ever written.';
+  'Exit codes: 0 nothing is wrong, 1 something is wrong, 2 bad usage or no data directory. Nothing is ever written.';
 
 /** `safekeeper-operator inspect`: finds problems in a data directory, even while it is in use. */
 export function inspectCommand(): Command {

@@ -83,7 +83,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
 export function installCommand(): Command {
   const command = new Command('install')
     .description('put a timeline from a tar file into a data directory, if the peers show that it is safe')
-    .argument('<file>', `tar file that the command snapshot has written; ${PIPE} reads standard input`)
+    .argument('<file>', `tar file written by the snapshot command; ${PIPE} reads standard input`)
     .requiredOption('--data-dir <directory>', 'data directory of a safekeeper that is not running')
     .option('--peer <url...>', 'the other safekeepers: repeated, or separated by commas', collectUrls, [])
     .option(

@@ -59,7 +59,7 @@ export function operatorCommand(): Command {
   )
     .option('-n, --namespace <name>', 'manage only this namespace, with its own lease; by default all')
     .option('--lease-namespace <name>', 'namespace of the lease; by default that of the pod or context')
-    .option('--no-leader-elect', 'run without a lease; only with a single replica')
+    .option('--no-leader-elect', 'run without a lease; safe only if a single operator runs')
     .addOption(
       durationOption(
         '--lease-duration',
@@ -107,7 +107,7 @@ export function operatorCommand(): Command {
       process.exitCode = await operate(self.optsWithGlobals<OperatorFlags>());
     });
   return withExamples(command, [
-    ['safekeeper-operator operator', 'all namespaces, with a lease'],
+    ['safekeeper-operator operator', 'manage all namespaces, with leader election'],
     ['safekeeper-operator operator --context prod -n neon --log-level debug', 'one namespace, from your own machine'],
     ['safekeeper-operator operator --health-listen :8080', 'in a pod: metrics and health on all addresses'],
   ]);

@@ -102,7 +102,7 @@ export async function loadProgram(asked: string | undefined): Promise<Command> {
 const EXAMPLES: readonly Example[] = [
   [`${NAME} demo`, 'see it at work on this machine: a disk is lost, and its timelines heal'],
   [`${NAME} crds | kubectl apply -f -`, 'install the CRDs that the operator needs'],
-  [`${NAME} status -A`, 'show the redundancy of everything'],
+  [`${NAME} status -A`, 'show the redundancy of all clusters and timelines'],
   [`${NAME} help restore`, 'show the options and examples of a command'],
 ];
 

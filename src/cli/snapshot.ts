@@ -102,7 +102,7 @@ const EXAMPLES: readonly Example[] = [
   [
     'safekeeper-operator snapshot TENANT/TIMELINE --from /data --for 3 --to - | ssh safekeeper-3 ' +
       'safekeeper-operator install - --data-dir /data --peer http://safekeeper-1:7676 --peer http://safekeeper-2:7676',
-    'from a data directory straight into that of safekeeper 3',
+    'from a data directory straight into the data directory of safekeeper 3',
   ],
   [
     'safekeeper-operator snapshot TENANT/TIMELINE --from s3://bucket/safekeeper --for 3 --to timeline.tar',

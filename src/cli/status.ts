@@ -100,7 +100,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
         'yaml all',
       parseLimit,
     )
-    .option('--all', 'show all of them')
+    .option('--all', 'show all clusters and timelines, without a limit')
     .action(async (names: string[], flags: StatusFlags) => {
       process.exitCode = await showStatus(names, flags, invocation);
     });
@@ -109,7 +109,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
     [`${name} -A --watch`, 'everything, redrawn as it changes'],
     [`${name} skt/NAME`, 'all details of one timeline'],
     [`${name} skc/main -n neon`, 'a cluster and its timelines'],
-    [`${name} -o json | jq '.items[].status.redundancy'`, 'for programs'],
+    [`${name} -o json | jq '.items[].status.redundancy'`, 'print the redundancy of each object, for scripts'],
   ]);
 }
 
@@ -117,7 +117,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
 async function showStatus(names: readonly string[], flags: StatusFlags, invocation: StatusInvocation): Promise<number> {
   const format = flags.output === 'json' || flags.output === 'yaml' ? flags.output : undefined;
   if (format !== undefined && flags.watch === true)
-    throw badUsage(`-o ${format} cannot be watched: leave out one of the two`);
+    throw badUsage(`-o ${format} cannot be watched: leave out either -o or --watch`);
   if (flags.all === true && flags.limit !== undefined) print(process.stderr, 'warning: --all overrides --limit\n');
   const targets = parseTargets(names);
   const connection = connectionOf(flags);

@@ -61,11 +61,11 @@ function explainOfDirectory(finding: DirectoryFinding): string {
     case 'LeftoverTemp':
       return `${finding.path} was left by an interrupted pull or creation, or belongs to a running one. Safekeepers never remove such leftovers. The command restore removes them before the safekeeper starts. You can also remove it yourself while no safekeeper runs.`;
     case 'Quarantined':
-      return `${finding.path} was moved away to quarantine. Its term is still read when the timeline is restored, and a rescue may use its WAL. Remove it once all replicas of that timeline are healthy.`;
+      return `${finding.path} was moved away to quarantine. The term in its control file is still read when the timeline is restored, and a rescue may use its WAL. Remove it once all replicas of that timeline are healthy.`;
     case 'ForeignEntry':
       return `${finding.path} is not a file of a safekeeper. It only takes space; find out where it comes from.`;
     case 'NameNotCanonical':
-      return `${finding.path} is an id in upper case: no safekeeper loads it, because safekeepers look directories up in lower case. Rename it to lower case, unless that name exists already.`;
+      return `${finding.path} is named with an id in upper case: no safekeeper loads it, because safekeepers look directories up in lower case. Rename it to lower case, unless that name exists already.`;
     case 'LinkBroken':
       return `${finding.path} is a broken symbolic link: no timeline is loaded from there, and if it stands for a tenant's directory, the safekeeper does not start. Mount or restore its target, or remove it.`;
     case 'SameTimelineTwice':
@@ -85,7 +85,7 @@ function explainOfDirectory(finding: DirectoryFinding): string {
 function explainOfTimeline(finding: TimelineFinding): string {
   switch (finding.kind) {
     case 'Sealed':
-      return `The replica is sealed: it does not vote, and no compute can create it again. ${SEAL_FILE_NAME} says why. Restart the safekeeper with restore once the other members are back.`;
+      return `The replica is sealed: it does not vote, and no compute can create it again. ${SEAL_FILE_NAME} says why. Once the other members are back, restart the safekeeper so that restore runs first.`;
     case 'ControlFileMissing':
     case 'ControlFileInvalid':
     case 'ControlFilePartial':
@@ -153,7 +153,7 @@ function explainOfControlFile(finding: ControlFileFinding): string {
     case 'UploadMissing':
       return `The timeline is offloaded, but its control file names no uploaded partial segment: the end of its WAL is lost.`;
     case 'UploadTooShort':
-      return `The timeline was offloaded at ${formatLsn(finding.offloadedLsn)}, but its uploaded segment ${finding.name} ends at ${formatLsn(finding.flushLsn)}: WAL between the two is lost here.`;
+      return `The timeline was offloaded at ${formatLsn(finding.offloadedLsn)}, but its uploaded segment ${finding.name} ends at ${formatLsn(finding.flushLsn)}: this replica has lost the WAL between these two LSNs.`;
     case 'UploadOfOther':
       return `The partial segment ${JSON.stringify(finding.name)} in remote storage was not uploaded by safekeeper ${finding.safekeeperId}. The safekeeper that uploaded the segment may delete it at any time.`;
     default:
@@ -190,17 +190,17 @@ function explainOfSegments(finding: SegmentFinding): string {
     case 'SegmentSize':
       return `${finding.name} has ${finding.sizeBytes} bytes instead of ${finding.expectedBytes}: a part of its WAL is missing, and snapshots of the timeline are refused.`;
     case 'SegmentTwice':
-      return `${finding.name} exists with and without .partial: safekeepers read and send the one with .partial, and upload the other. Compare them, and move the one that ends earlier away.`;
+      return `${finding.name} exists with and without .partial: safekeepers read and send the file with .partial, but upload the other. Compare the two files, and move away the one whose WAL ends earlier.`;
     case 'SegmentNotFile':
       return `${finding.name} has the name of a segment but is not a file, so the safekeeper cannot open it. Move it away; the segment then counts as missing.`;
     case 'SegmentBehindEnd':
-      return `The WAL ends at ${formatLsn(finding.endLsn)}, before ${nameSegments(finding.segments)}: either its end is damaged, or a crash lost what had not been synced. ${ASK_PEERS}`;
+      return `The WAL ends at ${formatLsn(finding.endLsn)}, but the directory also has the later ${nameSegments(finding.segments)}: either the WAL is damaged at that LSN, or a crash lost WAL that had not been synced. ${ASK_PEERS}`;
     case 'SegmentsApart':
       return `Old WAL that is no longer needed is still there, before a gap (${nameSegments(finding.segments)}): a removal of WAL was interrupted. The next removal deletes it.`;
     case 'SegmentsOffloaded':
-      return `The timeline is offloaded, but there is still ${nameSegments(finding.segments)}: its safekeeper runs without --delete-offloaded-wal, or was interrupted. It only takes space.`;
+      return `The timeline is offloaded, but the disk still has ${nameSegments(finding.segments)}: the safekeeper runs without --delete-offloaded-wal, or was interrupted. This WAL only takes space.`;
     case 'PartialNotLast':
-      return `${finding.name} is not the last segment, but still has the suffix .partial: safekeepers read it, but do not upload it. Compare with remote storage, and rename it if it is missing there.`;
+      return `${finding.name} is not the last segment, but still has the suffix .partial: safekeepers read it, but do not upload it. If remote storage lacks this segment, remove the suffix from the file's name.`;
     default:
       return assertNever(finding);
   }

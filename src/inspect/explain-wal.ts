@@ -5,7 +5,7 @@ import type { WalOddity } from '../safekeeper/wal/wal-audit.ts';
 import { POSTGRES_VERSIONS } from '../safekeeper/wal/wal-page.ts';
 import type { TimelineFinding } from './finding.ts';
 
-export const ASK_PEERS = 'Compare with the flush_lsn of the peers before anything is removed.';
+export const ASK_PEERS = 'Before you remove anything, compare the end of this WAL with the flush_lsn of the peers.';
 
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
@@ -28,7 +28,7 @@ export function explainOfWal(finding: WalFinding): string {
     case 'CommitInsideRecord':
       return `${describeDamage(finding)}: the WAL and the control file do not belong together.`;
     case 'WalBehindEnd':
-      return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything after the end will be overwritten. ${ASK_PEERS}`;
+      return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything after the end of the WAL will be overwritten. ${ASK_PEERS}`;
     case 'PostgresVersionUnknown':
       return `This program knows the WAL format of Postgres ${POSTGRES_VERSIONS}, but not that of pg_version ${finding.pgVersion}: neither the end nor the content of the WAL can be checked.`;
     default:

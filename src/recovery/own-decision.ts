@@ -144,7 +144,8 @@ function explainRefusal(
   timeline: TenantTimelineId,
 ): string {
   const states = summary(replicas);
-  const rescue = 'Bring a lost disk back, or rescue the timeline once the safekeeper runs: its status has the command.';
+  const rescue =
+    "Bring a lost disk back, or rescue the timeline once the safekeeper runs: the timeline's status shows the command.";
   switch (plan.reason) {
     case 'QuorumLost':
       return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. ${rescue}`;
@@ -154,7 +155,7 @@ function explainRefusal(
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. If the deletion was not intended, see docs/runbooks/troubleshooting.md#timelinedeleted.';
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
-      return "The timeline has no membership configuration, and this safekeeper and its peers are not exactly three. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Run the command once for each set of members.";
+      return "The timeline has no membership configuration, so its members are known only if there are exactly three safekeepers, including this one. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Run the command once for each set of members.";
     case 'BranchInDoubt':
     case 'PageserverHasLastCopy':
     case 'GenerationConflict':

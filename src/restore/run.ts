@@ -44,7 +44,7 @@ export interface RunOptions
 }
 
 const ALL_EMPTY =
-  "no safekeeper has a timeline, though the operator knows that there are some: look for the safekeepers' old volumes";
+  "no safekeeper has a timeline, though the operator knows that timelines exist: look for the safekeepers' old volumes";
 /**
  * How many searches for WAL in remote storage run at once. With two, their segments would take the process past the 128 MiB of
  * memory that a refill may use.

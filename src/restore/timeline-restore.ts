@@ -180,7 +180,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, peers, told, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
-      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If restore is running there too, that safekeeper has the last replica: keep its disk.`;
+      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If restore is running on that safekeeper too, it has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
     const { observation } = this.recovery;
@@ -223,7 +223,7 @@ export class TimelineRestore implements AsyncDisposable {
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)
           : ({ kind: 'Hollow', message: outdated } as const);
       if (hollow.kind === 'Hollow') {
-        const message = `The replica is hollow (it lacks WAL that it once had): ${hollow.message}; --replace-hollow moves it to quarantine and restores it.`;
+        const message = `The replica is hollow (it lacks WAL that it once had): ${hollow.message}; --replace-hollow moves the replica to quarantine and restores it.`;
         return { reason: 'ReplicaHollow', message };
       }
       if (hollow.kind === 'Unknown') {

@@ -72,7 +72,8 @@ export function idArgument<Id>(parse: (text: string) => Id | undefined): (text: 
   return (text, before) => {
     const id = parse(idDigits(text));
     if (id === undefined) throw new InvalidArgumentError('It must be 32 hex digits.');
-    if (before !== undefined && before !== id) throw new InvalidArgumentError('Give only one, or none for all.');
+    if (before !== undefined && before !== id)
+      throw new InvalidArgumentError('Give this option only once, or leave it out to check all.');
     return id;
   };
 }
@@ -115,8 +116,8 @@ export function lacksScheme(text: string): boolean {
 export function fencingOption(): Option {
   return new Option(
     '--fencing <when>',
-    "when a connected compute's walproposer may be restarted. Always: at once; WhenIdle: only after waiting 15 s " +
-      'for the compute to disconnect; Never',
+    "when the term may be raised before a copy, which restarts a connected compute's walproposer. Always: at once; " +
+      'WhenIdle: after waiting up to 15 s for the compute to disconnect; Never: not while a compute is connected',
   )
     .choices(FENCING_POLICIES)
     .default('Always');
@@ -124,7 +125,7 @@ export function fencingOption(): Option {
 
 /** `--remote-storage`, by default for commands that send or receive snapshots. */
 export function remoteStorageOption(
-  purpose = 'remote storage of the safekeepers, for timelines whose WAL is partly there',
+  purpose = 'remote storage of the safekeepers, needed for timelines that have some WAL only in that storage',
 ): Option {
   return new Option(
     '--remote-storage <url>',

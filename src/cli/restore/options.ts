@@ -176,7 +176,7 @@ function addBounds(command: Command): Command {
     .option('--per-donor <number>', 'timelines restored at once from one donor', parseCount, PER_DONOR_DEFAULT)
     .addOption(byteSizeOption('--max-rate', 'bytes a second for all copies together; by default no limit'))
     .option('--attempts <number>', 'attempts to copy one timeline', parseCount, ATTEMPTS_DEFAULT)
-    .addOption(durationOption('--timeout', 'for everything', TIMEOUT_DEFAULT_MS))
+    .addOption(durationOption('--timeout', 'time limit for the whole run', TIMEOUT_DEFAULT_MS))
     .addOption(
       durationOption('--unknown-timeout', 'how long to wait for unreachable peers', UNKNOWN_TIMEOUT_DEFAULT_MS),
     )

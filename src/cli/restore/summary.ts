@@ -84,18 +84,18 @@ function explain(summary: RestoreSummary): string[] {
   if (sealed > 0) {
     const which = sealed === 1 ? '1 replica is sealed, and does' : `${sealed} replicas are sealed, and do`;
     return [
-      `The safekeeper can start. ${which} not vote until a later start has restored ${sealed === 1 ? 'it' : 'them'}.`,
+      `The safekeeper can start. ${which} not vote until a later run of restore has restored ${sealed === 1 ? 'it' : 'them'}.`,
     ];
   }
   if (starts === 'Unrepaired')
     return [
-      'The safekeeper can start: the replicas that were not restored cannot vote with missing WAL. The next start tries again to restore them.',
+      'The safekeeper can start: the replicas that were not restored cannot vote with missing WAL. The next run of restore tries them again.',
     ];
   if (starts === 'Ordered')
-    return ['A user has ordered the start. The operator restores what is missing, as far as it can.'];
+    return ['A user has ordered the safekeeper to start. The operator restores what is missing, as far as it can.'];
   if (starts === 'LeftToOperator')
     return [
-      'The safekeeper can start, and the operator restores the missing timelines. Computes do not create them again ' +
+      'The safekeeper can start, and the operator restores the missing timelines. Computes do not create those timelines again ' +
         'if their neon.safekeepers begins with the generation (g#N:).',
     ];
   if (isComplete(summary) && restored + kept + notOurs === 0) {
@@ -107,7 +107,8 @@ function explain(summary: RestoreSummary): string[] {
     return [`${claim}: ${evidence}. If the id is wrong, empty the data directory and restore it with the right one.`];
   }
   if (verdictOf(summary) !== 'NoneOurs') return [];
-  if (summary.departed !== undefined) return ['This safekeeper has no timelines any more: others have them now.'];
+  if (summary.departed !== undefined)
+    return ['This safekeeper has no timelines any more: other safekeepers have them now.'];
   // Only a person knows which of the two it is.
   const problem = `There are timelines (${notOurs}), but safekeeper ${safekeeperId} is a member of none`;
   return [`${problem}. That is expected for a new safekeeper; otherwise the id is wrong.`];

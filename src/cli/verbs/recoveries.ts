@@ -40,7 +40,7 @@ export function approveCommand(program: string): Command {
       `${program} approve -l ${labels.cluster}=main`,
       'approve all proposed recoveries of a cluster, for example after a lost disk',
     ],
-    [`${program} approve NAME -n neon --proposal ID`, 'approve exactly this proposal, or nothing'],
+    [`${program} approve NAME -n neon --proposal ID`, 'approve only if the open proposal has this id'],
   ]);
 }
 
@@ -56,7 +56,7 @@ export function forceDonorCommand(program: string): Command {
     // Several words are allowed, because the first may be a type, but only one timeline.
     .usage('[options] <name>')
     .option('--proposal <id>', 'act only if the proposed recovery has this id (status.proposal.id)')
-    .option('-y, --yes', 'do not ask; the loss is still printed')
+    .option('-y, --yes', 'do not ask for confirmation; what is lost is still printed')
     .action(async (args: string[], flags: ForceDonorOptions & VerbFlags) => {
       const target = parseOne(args);
       await using session = withResult(await openNamedSession(flags), flags);

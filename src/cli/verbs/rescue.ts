@@ -37,7 +37,11 @@ export function rescueCommand(program: string): Command {
       'any',
     ),
   )
-    .option('--gone <ids>', 'unreachable safekeepers that will never start on their old disk again', parseIds)
+    .option(
+      '--gone <ids>',
+      'declare that these unreachable safekeepers will never start on their old disks again',
+      parseIds,
+    )
     .option('--delete-outdated', 'delete outdated replicas where no restore container can move them to quarantine')
     .addOption(
       new Option('--cancel', 'cancel rescues that have not reached their point of no return').conflicts('retire'),

@@ -43,7 +43,7 @@ export function repairCommand(program: string): Command {
     )
     .option('--dry-run', 'with --all: only check, and print the pods and the timelines')
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
+    .option('--new-disk', "also replace the pod's PersistentVolumeClaim by an empty one, when its node or disk is gone")
     .option('--accept-loss', 'with --new-disk: go on even if the old disk may have the last copy of commits')
     .addOption(
       new Option(
@@ -64,7 +64,7 @@ export function repairCommand(program: string): Command {
     });
   return withExamples(addResultOption(command), [
     [`${program} repair 3`, 'check that the other safekeepers can keep committing, and ask before the restart'],
-    [`${program} repair 3 --new-disk`, 'when its node is gone for good'],
+    [`${program} repair 3 --new-disk`, 'give safekeeper 3 an empty disk, when its node is gone for good'],
     [`${program} repair --all`, 'when the repairs of several safekeepers wait for each other'],
   ]);
 }
@@ -127,7 +127,7 @@ export function drainCommand(program: string): Command {
     });
   return withExamples(addResultOption(command), [
     [`${program} drain 3 --to 4`, 'print the consequences, and ask for confirmation'],
-    [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
+    [`${program} drain 3 --undo`, 'stop the drain: timelines that have not moved yet stay on safekeeper 3'],
   ]);
 }
 

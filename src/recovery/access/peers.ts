@@ -124,10 +124,14 @@ export class Peers {
       const why =
         other === undefined
           ? "the id of this data directory: if that URL is this safekeeper's own address, leave it out of --peer; otherwise"
-          : `like ${other.url}: if both are one safekeeper, name it once; otherwise`;
-      throw new Failure('SafekeeperIdConflict', `${url} responds with id ${id}, ${why} two safekeepers have one id`, {
-        retry: 'never',
-      });
+          : `as does ${other.url}: if both are one safekeeper, name it once; otherwise`;
+      throw new Failure(
+        'SafekeeperIdConflict',
+        `${url} responds with id ${id}, ${why} two safekeepers have the same id`,
+        {
+          retry: 'never',
+        },
+      );
     }
     this.byId.set(id, accessTo({ id, url }, client, this.options.clock));
     this.unanswered.delete(url);

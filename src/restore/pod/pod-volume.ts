@@ -35,7 +35,7 @@ export async function prepareVolume(dataDirectory: string, onProblem: (problem: 
   }
   await access(dataDirectory, constants.W_OK).catch((error: unknown) =>
     onProblem(
-      `restore cannot write to the data directory (${describeError(error)}): give its container the safekeeper's runAsUser`,
+      `restore cannot write to the data directory (${describeError(error)}): give the restore container the safekeeper's runAsUser`,
     ),
   );
   return true;

@@ -65,9 +65,9 @@ export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   // Timelines may have lost replicas since the operator decided.
   const considered = maintenance === undefined ? 0 : (timelines?.degraded ?? 0);
   if (isUnavailable(cluster) || sizeOf(faulty) > considered) {
-    return answer('yellow', 'Not now', 'Timelines lack replicas.');
+    return answer('yellow', 'Not now', 'Some timelines lack replicas.');
   }
-  if (maintenance === undefined) return answer('dim', 'Unknown', 'The operator has not decided that yet.');
+  if (maintenance === undefined) return answer('dim', 'Unknown', 'The operator has not checked that yet.');
   if (safekeepers.length < 3) {
     return answer('yellow', 'With downtime', 'With fewer than three safekeepers every commit needs all of them.');
   }

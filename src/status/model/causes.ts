@@ -96,7 +96,7 @@ function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
 /** The group, and the alternative for its first timeline. */
 function aboutGroup(about: TimelineGroup, context: ViewContext) {
   const way = alternativeOf(about.example, context);
-  const who = `${about.example.metadata.name}${about.count === 1 ? '' : ', and likewise for the others'}`;
+  const who = `${about.example.metadata.name}${about.count === 1 ? '' : ', and likewise for the other timelines'}`;
   return { about, alternative: way === undefined ? undefined : { ...way, text: `For ${who}: ${way.text}` } };
 }
 

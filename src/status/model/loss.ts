@@ -22,6 +22,6 @@ export function answerLoss({ cluster, groups }: ClusterFacts): Answer {
   )
     return answer('dim', 'Unknown', 'The operator cannot read enough replicas to tell.');
   const replicas = safekeepers.reduce((sum, each) => sum + (each.lost ?? 0), 0);
-  const detail = `${countOf(replicas, 'replica is', 'replicas are')} lost, but the others have every acknowledged commit.`;
+  const detail = `${countOf(replicas, 'replica is', 'replicas are')} lost, but the remaining replicas have every acknowledged commit.`;
   return answer('green', 'No', replicas === 0 ? '' : detail);
 }

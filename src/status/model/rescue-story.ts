@@ -114,7 +114,7 @@ function howItGoesOn(entry: RescueEntry) {
   return [
     survivor === undefined
       ? `${from}, plus any later WAL from ${readsRemoteWal(entry) ? `${remote} or ` : ''}a running compute`
-      : `from safekeeper ${survivor}, which is copied to the others`,
+      : `from safekeeper ${survivor}, whose replica is copied to the others`,
     readsRemoteWal(entry) && "remote WAL is used only if it is proven to continue the pageserver's WAL",
     waitsFor !== undefined &&
       'this timeline goes on only if its ancestor regains the WAL up to the branch point; otherwise this timeline is retired',
@@ -130,13 +130,13 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
   const remoteEndLsn = endOfRemoteCommits(entry);
   const texts = [
-    walLostBytes > 0 && `committed WAL as listed${unless}`,
+    walLostBytes > 0 && `the committed WAL that is listed for the timeline${unless}`,
     remoteEndLsn !== undefined &&
       `the commits from ${entry.lsn} to ${formatLsn(remoteEndLsn)} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
     lostBranches !== undefined && 'the listed branches, which begin in lost WAL',
     foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
     hasForgotten(entry) &&
-      `perhaps up to 10 minutes of commits, which the pageserver had only in memory: it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
+      `perhaps up to 10 minutes of commits, which the pageserver had only in memory when it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
   ];
   return texts.some((text) => text !== false) ? texts : ['no commit that the operator or the pageserver has seen'];
 }
@@ -179,7 +179,7 @@ function whatIsUnknown(entry: RescueEntry) {
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
     mayLack &&
       entry.skipsRemoteWal === true &&
-      'whether remote storage has later commits: the rescue does not read that storage, because WAL of another history may be there; to keep its WAL files, copy them before new WAL overwrites them',
+      'whether remote storage has later commits: the rescue does not read that storage, because WAL of another history may be there; to keep the remote WAL files, copy them before new WAL overwrites them',
     readsRemoteWal(entry) &&
       parseLsn(entry.committedLsn) === INVALID_LSN &&
       "whether remote storage has later commits that the rescue cannot use, because the operator knows nothing of this timeline's past; to keep the remote WAL files, copy them before new WAL overwrites them",
@@ -187,14 +187,14 @@ function whatIsUnknown(entry: RescueEntry) {
       'whether the WAL in remote storage continues the WAL of the remaining replica: if not, the commits that only remote storage has are lost',
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
-      "whether the remaining replica has the pageserver's history: terms and LSNs fit, but no commit could be compared",
+      "whether the remaining replica has the pageserver's history: their terms and LSNs are consistent, but no commit could be compared",
     mayBeJoined(entry) &&
-      "whether the pageserver still has the commits that a compute has replaced, and has appended that compute's WAL to them; the database would then be corrupt: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
+      "whether the pageserver has mixed two histories: the commits that a compute has replaced, followed by that compute's WAL; the database would then be corrupt: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
     entry.refusesUnseenCompute === true &&
       'whether a compute has started on the outdated replicas without the operator noticing: such a compute cannot continue, and its commits are lost',
-    absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
+    absent.length > 0 && `what WAL ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined &&
-      'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers',
+      'whether the pageserver is ahead of the remaining replica, in which case no compute can start: set spec.pageservers to check',
   ];
 }
 
@@ -223,7 +223,7 @@ function whatChanges({ restarts = [], deletes, absent, pageserverLsn }: RescueEn
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; a compute that starts on them meanwhile loses its commits`,
     pageserverLsn !== undefined &&
-      "to force an upload, the tenant's checkpoint_timeout is changed and put back; if necessary, the tenant is attached to its pageserver again",
+      "to force an upload, the tenant's checkpoint_timeout is changed temporarily; if necessary, the tenant is attached to its pageserver again",
   ];
 }
 

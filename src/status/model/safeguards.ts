@@ -35,6 +35,8 @@ export function answerPageservers({ spec, status }: SafekeeperCluster): Answer {
   const { urls, pods, autoRescue } = spec.pageservers;
   const which =
     urls?.join(', ') ??
-    (pods === undefined ? 'Those of the storage controller' : `The pods with ${formatSelector(pods.selector)}`);
+    (pods === undefined
+      ? 'The pageservers that the storage controller names'
+      : `The pods with ${formatSelector(pods.selector)}`);
   return answer('green', 'Named', `${which}${autoRescue === true ? ', with autoRescue' : ''}.`);
 }

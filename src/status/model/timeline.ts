@@ -68,6 +68,6 @@ export function describeHistory(entry: HistoryEntry, nowMs: number): string {
   const { recipient, donor, duration, fencing, forced, outcome, startedAt, message } = entry;
   const age = ageOf(startedAt, nowMs);
   const when = age === undefined ? '' : `, ${age} ago`;
-  const how = `${forced ? 'forced, ' : ''}fenced ${fencing === 'ByTerms' ? 'by terms' : 'by grace'}`;
+  const how = `${forced ? 'forced, ' : ''}fenced ${fencing === 'ByTerms' ? 'by terms' : 'by waiting'}`;
   return `${outcome} safekeeper ${recipient} from safekeeper ${donor} in ${duration}${when}, ${how}${message === undefined ? '' : `: ${message}`}`;
 }

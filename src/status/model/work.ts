@@ -51,7 +51,7 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
 function answerRecoveries(facts: ClusterFacts, context: ViewContext): Answer {
   const { conditions, replacements = [] } = facts.cluster.status ?? {};
   const moves = replacements.map(
-    (each) => `Safekeeper ${each.safekeeper} is replaced by ${each.by}: ${describeReplacement(each)}.`,
+    (each) => `Safekeeper ${each.safekeeper} is being replaced by ${each.by}: ${describeReplacement(each)}.`,
   );
   const paused = findCondition(conditions, 'Paused');
   if (paused?.status === 'True') return answer('yellow', 'Paused', paused.message, ...moves);

@@ -115,7 +115,7 @@ export function explained(error: unknown): unknown {
     const install = commandOf({ kind: 'InstallKinds', program: ownCommand() }, ANYWHERE);
     return new Failure(
       'NotInstalled',
-      `the API server does not know safekeeper.dev/v1alpha1: install the kinds with \`${install}\``,
+      `the API server does not know safekeeper.dev/v1alpha1: install the CRDs with \`${install}\``,
       { retry: 'after-change', cause: error },
     );
   }

@@ -25,9 +25,9 @@ export function eventList(
   };
   const body =
     'problem' in events
-      ? html`<small>They cannot be read: ${events.problem}</small>`
+      ? html`<small>The events cannot be read: ${events.problem}</small>`
       : events.length === 0
-        ? html`<small>There are none. Kubernetes usually keeps events for an hour.</small>`
+        ? html`<small>There are no events. Kubernetes usually keeps them for an hour.</small>`
         : html`<ul class="panel">${events.slice(0, SHOWN_MAX).map(row)}</ul>`;
   return html`<div class="events"><h3>Last events</h3>${body}</div>`;
 }

@@ -82,5 +82,5 @@ function ungroupedRow({ severity, state, count }: UngroupedTimelines, columnCoun
   const style = severityStyle(severity);
   return html`<tr><th scope="row">${mark(severity)} <b>${countOf(count, 'timeline')}</b>
     <span class="state ${style}">${state}</span></th>
-    <td colspan="${columnCount}"><span class="cell ${style}">Counted only: no SafekeeperTimeline objects</span></td></tr>`;
+    <td colspan="${columnCount}"><span class="cell ${style}">No details: they have no SafekeeperTimeline objects</span></td></tr>`;
 }

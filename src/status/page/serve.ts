@@ -142,7 +142,7 @@ class Reader {
   }
 
   private async readEvents(namespace: string): Promise<ShownEvents> {
-    using deadline = startDeadline(EVENTS_TIMEOUT_MS, 'reading them', this.signal);
+    using deadline = startDeadline(EVENTS_TIMEOUT_MS, 'reading the events', this.signal);
     try {
       return (await readLastEvents(this.client, namespace, EVENTS_MAX, deadline.signal)).events;
     } catch (error) {

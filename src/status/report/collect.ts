@@ -70,7 +70,7 @@ async function readEvents(
   return [
     {
       title: 'events',
-      about: `${last.length < total ? `the last ${last.length} of ` : ''}${total}, the latest last`,
+      about: `${last.length < total ? `the last ${last.length} of ` : ''}${total}, oldest first`,
       text: lines.join('\n'),
     },
   ];

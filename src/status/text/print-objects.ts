@@ -109,7 +109,7 @@ async function* listedClusters(
 function onRestart(): never {
   throw new Failure(
     'Expired',
-    'the list expired before it was complete: narrow it down with a namespace or a selector',
+    "the API server's listing expired before it was read completely: ask for fewer objects with a namespace or a selector",
   );
 }
 
