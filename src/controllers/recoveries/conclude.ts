@@ -31,7 +31,10 @@ export type RecoveryResult =
        */
       readonly isByApiServer?: true;
     }
-  /** The recovery did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
+  /**
+   * The recovery has waited too long for other pulls, or a compute was being elected. Nothing was pulled and nothing is wrong, so the
+   * recovery is simply planned again.
+   */
   | { readonly kind: 'Overtaken'; readonly message: string }
   /** The recipient already has a directory of this timeline, but could not load the replica in it. */
   | { readonly kind: 'NotLoaded'; readonly message: string }
@@ -181,8 +184,8 @@ async function verify(
 }
 
 /**
- * Reads the recipient, and retries for a while. A recipient that restarts, or whose network fails for a moment, still
- * has the copy.
+ * Reads the status of the recipient's replica, and retries for a while if the recipient does not respond. Retrying is worthwhile, because a
+ * recipient that restarts, or whose network fails for a moment, still has the copy.
  */
 async function readWhenReachable(
   order: Verifier,

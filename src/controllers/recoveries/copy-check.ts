@@ -109,8 +109,8 @@ export async function refuseCopy(
 }
 
 /**
- * If the comparison found wrong bytes on a witness, reports that witness as damaged. This is done only after the new copy was verified,
- * because until then the recovery needs that witness.
+ * If the comparison found wrong bytes on a witness, reports that witness as damaged. Call it only after the new copy was verified: a
+ * damaged replica no longer counts as a witness, and until then the recovery needs that witness.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));

@@ -66,9 +66,12 @@ export class Migrations {
   private readonly failures = new Map<ObjectKey, FailedMigration>();
   /** For each timeline whose request was not sent when its turn came, the reason. */
   private readonly objections = new Map<ObjectKey, string>();
-  /** The last members that the storage controller has confirmed, also for timelines that are no longer tracked. */
+  /**
+   * For each timeline, the members that the storage controller has confirmed when it last finished or aborted a migration. An entry stays
+   * even after the operator has stopped tracking the timeline.
+   */
   private readonly confirmed = new LRUCache<ObjectKey, string>({
-    // `maxSize` is used because `max` would allocate all entries at once.
+    // Limit the cache with the option `maxSize`. With the option `max`, `LRUCache` would allocate memory for all entries in advance.
     maxSize: CONFIRMED_MAX,
     sizeCalculation: () => 1,
   });
@@ -217,7 +220,8 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      // If the replicas show the new members this time, the next reconcile withdraws the migration, and this failure with it.
+      // Count a repeated request as a failure, because the controller's earlier report of success has not changed the replicas' members. If
+      // the replicas do list the new members this time, the next reconcile forgets both the migration and this failure.
       if (isRepeated) this.fail(key, kind, NO_EFFECT);
       else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));
@@ -257,7 +261,8 @@ export class Migrations {
     this.isPausing = true;
     const goOn = () => {
       this.isPausing = false;
-      // Clear the outage if no request is left, because nothing would notice that the controller is back.
+      // Forget the outage if no migration is waiting or running. The operator then sends no more migration requests, so the outage would
+      // stay on record even after the controller is back.
       if (this.waitingCount + this.running.size === 0) this.outage = undefined;
       this.announce();
     };

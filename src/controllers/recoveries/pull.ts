@@ -54,8 +54,8 @@ export async function pull(
     await clearInheritedUploads(order, recipient, stall.signal);
     return pulled;
   } finally {
-    // Pass a string as the reason. The default is a DOMException, whose stack trace costs as much CPU time as a
-    // request.
+    // Pass a string as the reason for the abort. Without a reason, Node creates a DOMException, and building its stack trace costs as much
+    // CPU time as an HTTP request.
     watching.abort('ended');
     await watch;
   }
@@ -117,9 +117,9 @@ export interface PullWatcher {
 const INTERVAL_MS = 5_000;
 
 /**
- * Polls the recipient for signs that a pull makes progress, until the signal is aborted. An agent reports how many bytes have arrived. With
- * a real safekeeper, the only sign is a change in the used space of its file system. If the safekeeper does not report its used space, a
- * stalled pull is ended only by the pull's deadline. Failed requests are ignored. Never throws.
+ * Polls the recipient for signs that a pull makes progress, until the signal is aborted. An agent (our stand-in for a safekeeper) reports
+ * how many bytes have arrived. With a real safekeeper, the only sign is a change in the used space of its file system. If the safekeeper
+ * does not report its used space, a stalled pull is ended only by the pull's deadline. Failed requests are ignored. Never throws.
  */
 async function watchPull(
   { clock, stallTimeoutMs, timeline }: Pick<Observer, 'clock' | 'timeline'> & { readonly stallTimeoutMs: number },

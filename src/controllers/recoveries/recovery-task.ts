@@ -9,19 +9,19 @@ import type { RecoveryResult } from './conclude.ts';
 /** The input of {@link recover}, except for `takeTurn`, which the `RecoveryTask` supplies. */
 export type TaskOrder = Omit<RecoveryOrder, 'takeTurn'>;
 
-/** A planned or running recovery. It runs outside the controller's workers, because a pull may take very long. */
+/** A planned or running recovery. It runs in the background and not inside a reconcile, because a pull may take very long. */
 export class RecoveryTask implements RecoveryProgress {
   /** Identifies the recovery in the log. */
   readonly id: string;
   readonly intent: RecoveryIntent;
-  /** Wall time. */
+  /** When the task was created, as wall time in ms. */
   readonly startedAtMs: number;
-  /** Number of attempts for this loss, this one included. */
+  /** How many attempts have been made to restore this lost replica, including this attempt. */
   readonly attempt: number;
   phase: RecoveryPhase = 'Pulling';
   chosenDonor: SafekeeperId | undefined;
   bytesDone: number | undefined;
-  /** Undefined while it is running. */
+  /** How the recovery has ended. Undefined until then. */
   result: RecoveryResult | { readonly kind: 'Cancelled'; readonly message: string } | undefined;
   private readonly order: TaskOrder;
   private readonly slot: Slot;

@@ -21,8 +21,8 @@ export interface Observer {
 }
 
 /**
- * Reads all replicas at once. Safekeepers that timed out in the last scan are skipped, because waiting for them would
- * occupy all workers. When a scan finds them reachable again, it enqueues their timelines.
+ * Reads all replicas at once. Safekeepers that timed out in the last scan are skipped, because waiting for them would block all workers
+ * that run reconciles. When a scan finds such a safekeeper reachable again, the scan requests a reconcile of that safekeeper's timelines.
  */
 export async function readAll(
   observer: Observer,
@@ -69,7 +69,7 @@ export async function readLast(
   return await readInOrder(sourceOf(observer), last, others, signal);
 }
 
-/** Access to the replicas of this timeline. */
+/** Returns the functions that ask a safekeeper for its replica of this timeline, and for its own id. */
 export function sourceOf(observer: Observer): ReplicaSource & { readonly clock: Clock } {
   return {
     clock: observer.clock,

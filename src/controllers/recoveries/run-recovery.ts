@@ -56,7 +56,8 @@ export interface RecoveryProgress {
 }
 
 /**
- * After the API server has shown that the SafekeeperTimeline and SafekeeperCluster allow a recovery, it is not asked again for this long.
+ * A recovery checks on the API server that the SafekeeperTimeline and the SafekeeperCluster still allow it. If they do, the recovery does
+ * not repeat the check for this long.
  */
 const CURRENT_MS = 1_000;
 /** The recipient's replica is read again right before the pull if its last read is older than this. */
@@ -221,8 +222,8 @@ async function confirmAndPull(
     confirmed = confirm(order, ready, finalRead);
     if (confirmed.kind === 'Discarded') return confirmed;
   }
-  // Check leadership last. If this process was frozen after the reads, another operator may have restored the replica
-  // meanwhile.
+  // As the last step before the pull, check that this process is still the leader. If the process was frozen after it read the replicas,
+  // another operator may have become the leader and restored the replica meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
   const listener = { onBytes: (bytes: number) => (progress.bytesDone = bytes), onPulled: () => pulling.succeed() };
   const sent = await pull(order, recipient, donor, listener, signal);

@@ -23,9 +23,9 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    // A seal suggests that a safekeeper once had this timeline, so that the ids in the SafekeeperTimeline are not mistyped. But a pod
-    // reports only the timeline id of a seal, so the tenant id could still be wrong. A seal therefore counts only if the operator knows no
-    // pageserver that could confirm both ids.
+    // Decide whether a safekeeper once had this timeline, which would show that the ids in the SafekeeperTimeline are not mistyped. A seal
+    // (the placeholder that `restore` leaves) is weak evidence of that: a pod reports only the seal's timeline id, so the tenant id could
+    // still be wrong. A seal is therefore accepted as evidence only if the operator knows no pageserver that could confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;

@@ -13,8 +13,8 @@ import { liftAndAnnotate } from '../access/discovery/lift-seals.ts';
 import { findLastResort } from './rescue/last-resort.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
-// Finds the next step for a person about one timeline. It collects the facts for the decision table in domain/next-steps, and appends the
-// table's answer to the timeline's message.
+// Finds out what a person should do next about a timeline's problem. This module collects the facts for the decision table in
+// domain/next-steps, and appends the table's answer to the timeline's message.
 
 /** An outcome whose message ends with the next step, if there is one. */
 export interface Told {

@@ -21,8 +21,9 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // Ask about every sealed replica, even if the pod's last repair did not include this timeline. Once a timeline is known to be deleted
-    // or to have other members, later repairs leave it out. But each reconcile of that timeline still needs the controller's answer.
+    // Ask the storage controller about a sealed replica even if the pod's last repair did not include this timeline. A repair leaves out a
+    // timeline that is known to be deleted or to have other members. But each reconcile of that timeline needs the controller's answer
+    // again, to know that the replica must not be repaired.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

@@ -5,8 +5,8 @@ import type { Candidate, Slot } from '../recoveries/admission/admission.ts';
 import type { Observed } from './steps.ts';
 
 /**
- * A timeline's claim to one of the slots that limit concurrent recoveries, during one reconcile. Disposing the claim
- * frees the slot, unless it was handed over to a recovery.
+ * Only a limited number of recoveries may run at once, and each needs a permit (`Slot`). A `Claim` requests and holds a timeline's permit
+ * during one reconcile. Disposing the `Claim` frees the permit, unless the permit was handed over to a recovery.
  */
 export class Claim implements Disposable {
   private readonly observed: Observed;

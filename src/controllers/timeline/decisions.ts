@@ -63,12 +63,13 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still asks for a person's decision although an annotation is set, the annotation's value cannot be a valid approval of the
-  // proposed recovery. The annotation then counts as refused, and so as handled.
+  // If an annotation had approved the proposed recovery, the plan would no longer ask for a decision. So if the plan still asks, the
+  // operator has refused any annotation that is set. A refused annotation counts as handled.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. For a sealed replica, the intact
-  // majority is the only sign that the forced copy was made: `restore` makes that copy, so the status shows no recovery.
+  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. Usually the recovery in the status shows
+  // that the annotation was used. But a sealed replica is copied by `restore` and not by a recovery, so the intact majority is the only
+  // sign that the copy was made.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);
@@ -102,7 +103,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
   const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
-    ? ` The annotation was handled already. Remove it and set it again to repeat the decision.`
+    ? ` The annotation was already carried out or refused. Remove it and set it again to repeat the decision.`
     : ` The annotation ${name}: "${value}" is not the id of the recovery that the operator proposes now.`;
 }
 

@@ -6,8 +6,8 @@ import { isReconcileRequested } from './decisions.ts';
 import { recheckDamage, scrub } from './scrub.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Periodic checks of WAL files. Without them, a replica whose WAL is gone would count as redundancy until a recovery
-// needs it.
+// Periodic checks of WAL files. Without these checks, a replica whose WAL files are gone would count as intact, and nobody would notice
+// until a recovery needs that replica.
 
 /**
  * How often offloaded WAL is checked. The interval is long, because each check makes the safekeepers download a segment, and keep the

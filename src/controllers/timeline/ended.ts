@@ -27,8 +27,8 @@ export function lastReads(
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
-  // Do not reuse the reads if WAL has grown: the peers were read before the copy and the recipient after it, so the
-  // peers would seem to lack WAL.
+  // Do not reuse the statuses if the WAL has grown during the recovery. The other members were read before the copy, and the recipient
+  // after it, so the other members would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
   // Do not reuse the recovery's reads if they are older than the last reconcile's reads. Their LSNs may be lower, so the replicas would
   // seem to have lost WAL.

@@ -122,9 +122,9 @@ export class Executor {
   }
 
   /**
-   * Holds a prepared pull or migration back, so that the timeline's status can announce it first. Write the status, and then call `start`
-   * on the returned object. If the SafekeeperTimeline has changed meanwhile, the write fails, and `start` must not be called. Disposing the
-   * returned object without a call of `start` drops the pull or migration.
+   * Delays the start of a prepared pull or migration until the timeline's status shows that pull or migration. Write the status, and then
+   * call `start` on the returned object. If the SafekeeperTimeline has changed meanwhile, the write fails, and `start` must not be called.
+   * Disposing the returned object without a call of `start` drops the pull or migration.
    */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
@@ -186,7 +186,7 @@ export class Executor {
 
   /**
    * Checks the safekeepers' disks as the plan asks, and prepares the recovery. The checks are costly, so in the mode `Automatic` they run
-   * only once the timeline has one of the slots that limit concurrent recoveries. In other modes the checks run without a slot.
+   * only once the concurrency limits have given the timeline a permit for its recovery. In other modes the checks run without a permit.
    */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);

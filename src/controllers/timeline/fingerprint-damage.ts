@@ -31,9 +31,9 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // Skip a hollow replica if the timeline is already known to have two histories: the result would change nothing, and the check reads up
-  // to two segments. Otherwise check hollow replicas too. A safekeeper that has lost its last WAL file is hollow and has zeros in place of
-  // that WAL, which must not be mistaken for a second history.
+  // Do not check a hollow replica for damage if the timeline is already known to have two histories. The check reads up to two segments,
+  // and its result would change nothing. While only one history is known, a hollow replica must be checked: a replica that has lost its
+  // last WAL file is hollow, and has zeros in place of that WAL. Those zeros must not be mistaken for a second history.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);

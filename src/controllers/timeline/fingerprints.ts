@@ -83,7 +83,8 @@ async function readFingerprints(
       if (signal.aborted || keeps(status, fromLsn)) throw error;
     });
     if (answer?.kind !== 'Read') return [];
-    if (!/^[0-9a-f]{64}$/.test(answer.sha256)) throw new Failure('UnexpectedAnswer', 'its digest is no SHA-256');
+    if (!/^[0-9a-f]{64}$/.test(answer.sha256))
+      throw new Failure('UnexpectedAnswer', 'the digest is not a SHA-256 hash');
     const digest = BigInt(`0x${answer.sha256.slice(0, DIGEST_HEX_DIGITS)}`);
     return [{ fromLsn, lsn, digest, readAtMs: clock.wallTimeMs() }];
   };

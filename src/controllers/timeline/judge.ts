@@ -34,15 +34,15 @@ import type { Acted, Judged, Observed } from './steps.ts';
 import { isDecidable, needsSeeds } from '../../api/rescue.ts';
 
 /**
- * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that an idle
- * timeline's members are unknown. There would be too many such objects.
+ * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that an idle timeline's members are
+ * unknown. Otherwise the operator might create thousands of SafekeeperTimelines.
  */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
 
 /**
- * Stores the findings of a reconcile in the `TimelineTable`. The table is updated before any status is written, so that no decision waits
- * for the API server.
+ * Stores the results of a reconcile in the `TimelineTable`, the operator's in-memory list of timelines. The table is updated before any
+ * status is written, so that no decision waits for the API server.
  */
 export function judge(observed: Observed, acted: Acted): Judged {
   const { record, tracking, paused, clock } = observed;

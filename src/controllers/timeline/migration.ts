@@ -16,9 +16,10 @@ import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
- * How long a safekeeper must have been reachable again before a timeline is migrated to it. When a replaced safekeeper returns, the storage
- * controller takes up to 14 s to delete the replicas that were left there. If a timeline were migrated back to the safekeeper in that time,
- * the controller would delete the new replica too. That deletion would also remove the timeline's WAL from remote storage.
+ * How long a safekeeper must have been reachable again before a timeline is migrated to it. When a replaced safekeeper comes back online,
+ * it still has its old replicas, and the storage controller takes up to 14 s to delete them. If a timeline were migrated back to the
+ * safekeeper in that time, the controller would delete the new replica too. That deletion would also remove the timeline's WAL from remote
+ * storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -92,8 +93,8 @@ export async function exclude(
 }
 
 /**
- * Whether the safekeeper responds. The request gets the usual timeout, because a busy safekeeper may take seconds to respond. That rarely
- * causes a delay: a safekeeper that is down usually refuses the connection at once.
+ * Whether the safekeeper responds. The request gets the usual timeout and not a shorter one, because a busy safekeeper may take seconds to
+ * respond. The operator rarely has to wait for that timeout: a safekeeper that is down usually refuses the connection at once.
  */
 async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
@@ -110,8 +111,8 @@ async function isReachable(
 }
 
 /**
- * Why the new member cannot take the timeline now; undefined if it can. If the migration began anyway, it would get stuck halfway, in the
- * joint configuration, where commits need a majority of the new members too. Free space is checked because a copy that fills the new
+ * Why the timeline cannot be copied to its new member now; undefined if it can. If the migration began anyway, it would get stuck halfway,
+ * in the joint configuration, where commits need a majority of the new members too. Free space is checked because a copy that fills the new
  * member's disk would stop that safekeeper's other timelines.
  */
 async function migrationBlocker(
@@ -141,7 +142,8 @@ async function migrationBlocker(
 
 /**
  * The outcome to report while a migration is queued, or waits for its next attempt. `otherwise` is the timeline's outcome without the
- * migration. The wait for the migration replaces `otherwise` only if `otherwise` is a problem with the timeline's members.
+ * migration. If `otherwise` is a problem with the timeline's members, the result says instead that the timeline waits for the migration.
+ * Any other outcome is kept.
  */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;

@@ -106,8 +106,8 @@ export class InventoryObjects {
   }
 
   /**
-   * Removes the timeline's object if it is no longer needed. That is skipped during a pause, when nothing may change
-   * and people may be moving disks.
+   * Deletes the timeline's SafekeeperTimeline if that object is no longer needed. Nothing is deleted while the cluster is paused, because
+   * the operator must then change nothing, and people may be moving disks.
    */
   async prune(context: ReconcileContext, { isGone, waitedMs, outcome }: Judged, signal: AbortSignal): Promise<void> {
     const { cluster, object } = context;
@@ -121,8 +121,8 @@ export class InventoryObjects {
   }
 
   /**
-   * Deletes the object if the operator created it. If the object has changed since this reconcile read it, it stays,
-   * and the next reconcile decides again.
+   * Deletes the SafekeeperTimeline if the operator created it. An object that has changed since this reconcile read it is not deleted, and
+   * the next reconcile decides again.
    */
   async remove(object: SafekeeperTimeline, cluster: ClusterRuntime, signal: AbortSignal): Promise<void> {
     const { client, log } = this.options;

@@ -57,7 +57,7 @@ export async function observe(
   const compared = await withPageserverCommits(context, hashed, ingested, signal);
   const observation = await followLosses(context, compared, signal);
   rememberReads(context, observation);
-  // Check no files during a pull, so that the copy has the donor's disk to itself.
+  // Skip the check of WAL files while a recovery runs, so that the check does not compete with the pull for the donor's disk.
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
   const checked =
     known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
@@ -117,17 +117,18 @@ async function withSurvivorLast(
     ({ status }) => status.term === own.status.term && status.commitLsn > own.status.flushLsn,
   );
   if (!isOvertaken) return reads;
-  // Read the survivor again, but keep its first response for judging the other replicas. They are not read again, so they would seem to lag
-  // behind its second response.
+  // Read the survivor again, but keep its first response too (`firstStatus`). The other replicas are compared with that first response.
+  // They are not read again, so compared with the survivor's second response they would seem to lag behind.
   const firstStatus = reads.get(own.id)?.firstStatus ?? own.status;
   const again = await readAll(context, [own.id], signal);
   return new Map([...reads, ...[...again].map(([id, reading]) => [id, { ...reading, firstStatus }] as const)]);
 }
 
 /**
- * The pageserver's last known position. If a rescue without a survivor is planned, the result's `shortfall` also has the position that the
- * pageserver had when the plan was made. Comparing the two positions shows whether the pageserver has advanced since. After a restart of
- * the operator, the position from the plan stands in for the current position until the pageserver has been read.
+ * The pageserver's last known position. If a rescue without a survivor is planned, the result has a second position, in the field
+ * `shortfall.lsn`: the one that the pageserver had when the plan was made. Comparing the two positions shows whether the pageserver has
+ * advanced since. After a restart of the operator, the position from the plan stands in for the current position until the pageserver has
+ * been read.
  */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
@@ -175,10 +176,12 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Sets `shortfall` to the pageserver's current position, which says that no replica has the WAL that the pageserver must read next.
- * Normally `shortfall` keeps the position at which the loss was found. If the pageserver advances past that position, a compute must have
- * sent the missing WAL to a replica. But while a rescue creates seeds, the rescue itself may make the pageserver advance. `shortfall` then
- * has to move along, so that the advance is not mistaken for a compute's work.
+ * Returns the pageserver's position for use while a rescue creates seeds, with `shortfall.lsn` set to that same position.
+ *
+ * The field `shortfall.lsn` normally holds the position that the pageserver had when the operator found all replicas to be behind the
+ * pageserver. If the pageserver later advances past that LSN, the operator concludes that a compute has sent the missing WAL to a replica.
+ * During a rescue that conclusion would be wrong, because the rescue itself may give the pageserver more WAL. Setting the field to the
+ * current position keeps the operator from drawing that conclusion.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -243,8 +246,8 @@ async function askWhetherDeleted(
 }
 
 /**
- * Notes each lost replica, and which process of its safekeeper reports the loss. A loss is remembered while the safekeeper does not
- * respond, because the same process may respond again later.
+ * Remembers each lost replica, together with the start time of the safekeeper process that reports the loss. If the safekeeper stops
+ * responding, the loss is not forgotten, because the safekeeper may respond again later without having restarted.
  */
 async function followLosses(
   { cluster, record, timeline, tracking, clock }: ReconcileContext,

@@ -94,7 +94,7 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
     ? `Safekeeper ${id} is a member according to the timeline's membership configuration, but not in the cluster. Add it to the cluster.`
-    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
+    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to all ids that the compute uses.`;
 }
 
 /**

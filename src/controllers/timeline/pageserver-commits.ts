@@ -16,8 +16,8 @@ import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { hasOpenRescue } from './fingerprints.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Checks whether replicas have the pageserver's history, by the time of a commit ("The pageserver's last commit" in
-// docs/internals/histories.md).
+// Checks whether replicas have the same history as the pageserver, by comparing commit timestamps
+// ("The pageserver's last commit" in docs/internals/histories.md).
 
 type Asking = Pick<ReconcileContext, 'cluster' | 'timeline'>;
 
@@ -128,10 +128,14 @@ interface Cache {
 }
 
 /**
- * Checks whether the pageserver has appended this replica's WAL to WAL of another history (see domain/history/joined.ts). `last` is the
- * comparison of the replica with the pageserver's last commit. Undefined unless the replica has that commit, is not known to be damaged,
- * and may have left a known history before the commit. WAL that is written later cannot change a definite result, so it is cached until
- * the pageserver restarts, or the replica's start, its last term or its possible forks change.
+ * Checks whether the pageserver has appended this replica's WAL to WAL of another history (see domain/history/joined.ts). `last` says
+ * whether the replica contains the pageserver's last commit. The function returns undefined unless all of these hold:
+ * - The replica contains that commit.
+ * - The replica is not known to be damaged.
+ * - The replica's WAL may diverge from a known history at some LSN before that commit (`forks` has these LSNs).
+ *
+ * A definite result is cached, because WAL that is written later cannot change it. The check is repeated only if the pageserver restarts,
+ * or if the replica's start LSN, its last term or `forks` change.
  */
 async function checkJoin(
   context: ReconcileContext,
@@ -195,8 +199,8 @@ function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinP
   const timeAt = async (position: Lsn) => {
     if (times.has(position)) return times.get(position);
     const { status, lastCommitUs } = (await askPageserver(asking, position, signal)) ?? {};
-    // Throw on an error response, instead of treating it as "no commit". The search takes every change of the reported time for a commit,
-    // so it would otherwise find a commit where there is none.
+    // Throw on an error response, instead of treating it as "no commit". `searchJoin` asks for the last commit's time at many LSNs, and
+    // assumes a commit between any two LSNs with different answers. An error that counted as an answer would look like such a commit.
     if (lastCommitUs === undefined && status !== NO_COMMIT_STATUS)
       throw new Failure('UnexpectedAnswer', `the pageserver has responded with status ${status}`);
     times.set(position, lastCommitUs);

@@ -34,8 +34,9 @@ export async function checkPageserverHistory(
   const replicasAt = (position: Lsn) =>
     answersOf(observation).flatMap(({ id, status }) => {
       const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, position) : undefined;
-      // Once a rescue is planned, check a replica only if its history may diverge before `baseline.endLsn`. WAL that diverges after that
-      // LSN was written in a term that the baseline lacks, and the rescue's plan notices an unknown term without this check.
+      // Once a rescue is planned (`shortfall` is set), check a replica only if its history may diverge before `baseline.endLsn`. WAL that
+      // diverges after that LSN needs no check here: it was written in a term that the baseline does not list, and the rescue's plan
+      // notices such a term by itself.
       return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn)) ? id : [];
     });
   const open = [...new Set([lowestLsn, highestLsn])].filter((position) => replicasAt(position).length > 0);

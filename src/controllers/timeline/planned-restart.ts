@@ -5,8 +5,8 @@ import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts'
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /**
- * Reports the wait as a planned restart, instead of an incident, if the timeline's only missing member is being
- * restarted on purpose.
+ * If the timeline waits for a single unreachable member, and that member is being restarted on purpose, returns an outcome that reports a
+ * planned restart instead of an incident. Otherwise returns `wait` unchanged.
  */
 export function unlessPlanned(
   { podWatch }: ClusterRuntime,

@@ -30,8 +30,7 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
   return {
     replaced: sortedIds(former),
     hasMoved: successors.every((status) => status !== undefined) || (isSame && hasMoved),
-    // A compute that is connected to the successors must have the new list of safekeepers, because the old list does
-    // not name them.
+    // If a compute is connected to the successors, its `neon.safekeepers` has been updated: the old value does not name the successors.
     computeHasList: successors.every((status) => (status?.computes ?? 0) > 0) || (isSame && computeHasList),
   };
 }
@@ -62,9 +61,9 @@ function learnMigration(
 
 /**
  * The safekeepers from which the timeline has begun to migrate away. An earlier operator process may have begun a migration without storing
- * that fact. So the result also includes each former member whose successor is already a member. The operator then requests the migration
- * of that former member again, because the computes may not know the new members yet, and the request makes the storage controller tell
- * them.
+ * that fact, so the result also includes each former member whose successor is already a member. The computes may not know the new members
+ * of such a migration yet. The operator therefore requests the migration again, which makes the storage controller send the new members to
+ * the computes.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,

@@ -80,7 +80,7 @@ export class Reporter {
     await inventory.prune(context, judged, signal);
   }
 
-  /** Reports an object whose replicas were not read, because it cannot be reconciled at all, or not yet. */
+  /** Writes `problem` into the status of a SafekeeperTimeline that cannot be reconciled, or not yet. No replicas were read for it. */
   async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
     const { statusWriter, storable, clock } = this.options;
     const { status: before = {}, spec } = object;
@@ -194,7 +194,7 @@ export class Reporter {
   }
 }
 
-/** Events for a failed attempt and for a new outcome. */
+/** The events to send after a reconcile: one if a recovery has just failed, and one if the timeline's outcome has changed. */
 function newEvents(
   before: Reported,
   after: Reported,

@@ -14,8 +14,8 @@ export const PROGRESS_INTERVAL_MS = 5_000;
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
 /**
- * The shortest interval between reconciles while the compute does not stream to a member. The interval is short,
- * because drains and rollouts wait until the operator sees the compute stream again.
+ * The shortest interval between reconciles while the compute does not stream to a member. The interval is short, because node drains and
+ * rollouts are held up until the operator sees that this member receives WAL again.
  */
 const DETACHED_MS_MIN = 2_000;
 /** After a member was replaced: the shortest interval between checks whether the compute's `neon.safekeepers` names the successor. */
@@ -122,8 +122,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // Check a hollow replica often, because a compute may begin to send it the missing WAL. From then on, the status must no longer ask
-      // people to stop the safekeeper.
+      // Check a hollow replica often. The status may be asking a person to stop that replica's safekeeper, and this advice has to be
+      // withdrawn as soon as a compute begins to send the replica the missing WAL.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':

@@ -18,11 +18,11 @@ const ROUND_SEGMENTS_MAX = 16;
 const TIMEOUT_MS = 20_000;
 
 /**
- * Compares some segments between the members, different segments in each `round`, and marks members with wrong bytes as damaged.
+ * Compares some WAL segments between the members, and marks members with wrong bytes as damaged. Each `round` compares other segments.
  *
- * A marked member no longer counts as a witness. So only as many members are marked as still leave enough witnesses for a repair: one of
- * three, for example. A second member with wrong bytes stays unmarked until the first is repaired. That second member is a safe witness: it
- * still reports correctly where its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
+ * A marked member no longer counts as a witness. A repair needs enough witnesses, so the number of marked members is limited: with three
+ * members, at most one is marked. A second member with wrong bytes stays unmarked until the first is repaired. That second member is a safe
+ * witness: it still reports correctly where its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
  */
 export async function scrub(
   context: ReconcileContext,

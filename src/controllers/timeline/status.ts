@@ -139,7 +139,10 @@ function outcomeEntries(
   };
 }
 
-/** Whether some replica's commit position has changed since the status `before` was written, and the stored one is at least `ageMs` old. */
+/**
+ * Whether the stored status (`before`) shows, for some replica, a commit position that has changed since, and that was read at least
+ * `ageMs` earlier than the position in `after`.
+ */
 export function arePositionsOutdated(
   before: SafekeeperTimelineStatus,
   after: SafekeeperTimelineStatus,
@@ -319,7 +322,8 @@ export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task
 }
 
 /**
- * Drops ids that the status's schema does not allow, because a replica's configuration may contain any number as an id.
+ * Converts safekeeper ids for the status, and drops those that the CRD's schema does not allow. Such ids can occur, because a replica's
+ * membership configuration may contain any number as an id.
  */
 function memberIds(ids: readonly SafekeeperId[]): number[] {
   return ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.memberCountMax);

@@ -30,7 +30,10 @@ export interface ReconcileContext extends Observer {
   readonly cluster: ClusterRuntime;
   readonly record: TimelineRecord;
   readonly tracking: Readonly<Tracking>;
-  /** The timeline's object, if it has one. It holds settings and people's decisions, and shows the result. */
+  /**
+   * The timeline's SafekeeperTimeline, if it has one. The object holds settings and people's decisions, and its status shows the result of
+   * the reconcile.
+   */
   readonly object: SafekeeperTimeline | undefined;
   /** The object's status, as last reported. */
   readonly status: SafekeeperTimelineStatus;

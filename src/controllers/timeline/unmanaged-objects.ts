@@ -19,11 +19,14 @@ export interface UnmanagedObjectsOptions extends Pick<ReporterOptions, 'clusterO
 }
 
 /**
- * How long objects wait for their cluster's first scan before their status says that they are waiting. With 100,000
- * timelines, listing them alone takes seconds.
+ * If a cluster's first scan takes longer than this, the statuses of its SafekeeperTimelines say that the operator is waiting for the scan.
+ * A shorter wait is normal: with 100,000 timelines, merely listing them takes seconds.
  */
 const FIRST_SCAN_TIMEOUT_MS = 10_000;
-/** Time for the garbage collector to delete the objects of a deleted cluster. */
+/**
+ * How long Kubernetes' garbage collector gets to delete the SafekeeperTimelines of a deleted cluster. After this time the operator reports
+ * `ClusterNotFound` on the objects that are left.
+ */
 const COLLECTION_TIMEOUT_MS = 60_000;
 
 /** Handles the SafekeeperTimelines that the operator does not use: duplicates, those being deleted, and those without a usable cluster. */

@@ -83,7 +83,7 @@ export class Admission {
   private limits: AdmissionLimits;
   private readonly onFree: (key: ObjectKey) => void;
   private readonly running = new Map<ObjectKey, Ticket>();
-  /** Running recoveries whose pull has succeeded, and that only read the copy back. */
+  /** Running recoveries whose pull has succeeded. All that they still have to do is to verify the new copy. */
   private readonly verifying = new WeakSet<Ticket>();
   private readonly waiting = new Map<ObjectKey, Ticket>();
   /** The waiting recoveries, in the order that {@link Exposure} describes: the timeline most at risk comes first. */
@@ -95,7 +95,7 @@ export class Admission {
   private readonly rates: CopyRates;
   private arrivals = 0;
 
-  /** `closed` ends all waits. */
+  /** Aborting the signal `closed` stops the timers that wait until `maxRate` allows the next copy. */
   constructor(limits: AdmissionSettings, onFree: (key: ObjectKey) => void, clock: Clock, closed: AbortSignal) {
     this.limits = limits;
     this.rates = new CopyRates(clock, () => this.announce(), closed);
@@ -125,8 +125,8 @@ export class Admission {
   }
 
   /**
-   * Returns a slot if the recovery may begin now. Otherwise the timeline is queued, and the result is undefined. That happens if the limits
-   * are reached, or if timelines at greater risk are waiting.
+   * Returns a permit (`Slot`) if the recovery may begin now. Otherwise the timeline is queued, and the result is undefined. A timeline is
+   * queued if the concurrency limits are reached, or if timelines at greater risk are waiting.
    */
   tryEnter(candidate: Candidate): Slot | undefined {
     const ticket = this.enqueue(candidate);

@@ -34,7 +34,10 @@ export class CopyRates {
     return (this.usedUntilMs.get(recipient) ?? 0) <= this.clock.monotonicMs();
   }
 
-  /** Counts a copy against the rate. Call the returned function to undo that if the copy was not made. */
+  /**
+   * Delays the recipient's next copy by the time that `sizeBytes` take at the allowed rate. If this copy is not made after all, call the
+   * returned function, which takes the delay back.
+   */
   count(recipient: SafekeeperId, sizeBytes: number): () => void {
     if (this.bytesPerSecond === undefined) return () => undefined;
     const durationMs = (sizeBytes / this.bytesPerSecond) * 1_000;

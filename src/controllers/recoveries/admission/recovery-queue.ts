@@ -1,6 +1,6 @@
 import type { ConcurrencyBudget, Pair } from './concurrency-budget.ts';
 
-/** Items that wait for capacity, sorted. No two may compare as equal. */
+/** A sorted queue of recoveries or pulls that wait until the concurrency limits let them start. No two items may compare as equal. */
 export class RecoveryQueue<Item extends Pair> {
   private readonly order: (a: Item, b: Item) => number;
   /** The items, grouped by donor and recipient. If the limits keep the first item of a group waiting, they keep the whole group waiting. */

@@ -3,9 +3,12 @@ import { untilAborted } from '../../../base/deadline.ts';
 import { type AdmissionLimits, type Pair, ConcurrencyBudget } from './concurrency-budget.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
-/** A running task, until disposed. */
+/**
+ * Represents a task that `Turns` has allowed to start. The task counts against the concurrency limits until this object is disposed, or
+ * until `succeed` is called.
+ */
 export interface Running extends Disposable {
-  /** Ends the task as a success, so that its duration is used for estimates. */
+  /** Reports that the task has succeeded. Its duration is then used to estimate how long later tasks take. */
   succeed(): void;
 }
 
@@ -13,10 +16,10 @@ export interface Running extends Disposable {
 export class Turns<Ticket extends Pair> {
   private limits: AdmissionLimits;
   private readonly clock: Clock;
-  /** Monotonic start times in ms. */
+  /** For each running task, the monotonic time in ms at which it started. */
   private readonly running = new Map<Ticket, number>();
   private readonly queue: RecoveryQueue<Ticket>;
-  /** Waiting tickets with their callbacks. */
+  /** For each waiting task, the function that lets it start. */
   private readonly waiting = new Map<Ticket, () => void>();
   private lastTookMs: number | undefined;
 

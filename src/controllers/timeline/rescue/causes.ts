@@ -151,8 +151,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // Unless the rescue is copying a survivor, advise stopping the compute only if it was never elected. A compute that was elected may still
-  // have WAL to send to the new replicas (the seeds).
+  // A rescue without a survivor creates new replicas (seeds), and a compute that has won an election may still have WAL to send to them. So
+  // unless the rescue is copying a survivor, advise stopping the compute only if that compute was never elected.
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =

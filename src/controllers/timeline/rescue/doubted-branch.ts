@@ -46,9 +46,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch if no safekeeper has listed its ancestor, and the pageserver's WAL of that ancestor ends before the branch point. If the
- * pageserver stays there for `CATCH_UP_MS`, the branch is marked as in doubt. The mark is stored with the branch itself, because the
- * operator stores nothing for an ancestor that no safekeeper has listed.
+ * Handles a branch whose ancestor is in no safekeeper's list of timelines, if the pageserver's position in that ancestor is before the
+ * branch point. If that position does not advance for `CATCH_UP_MS`, the branch is marked as in doubt. The mark is stored with the branch
+ * itself, because the operator stores nothing for an ancestor that no safekeeper has listed.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
@@ -89,8 +89,9 @@ function findDoubt(context: ReconcileContext) {
 
 /**
  * Why the branch is in doubt, as a key of `DOUBTS`. `owner` is the timeline that stores the doubt, and `id` is the doubt's id. If a rescue
- * has raised the doubt, `id` is that rescue's id. The owner's baseline has the same id only if the rescue has brought the timeline back
- * (`Compute`). Otherwise the rescue has retired the timeline (`Shards`).
+ * of `owner` has put the branch in doubt, `id` is that rescue's id, and there are two cases:
+ * - The rescue has made `owner` usable again, so that the baseline of `owner` names the rescue. The result is `Compute`.
+ * - The rescue has retired `owner`. The result is `Shards`.
  */
 function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {
   if (owner.name.timelineId === branch) return 'UnseenAncestor';

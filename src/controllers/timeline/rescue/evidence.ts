@@ -47,8 +47,8 @@ interface Tombstones {
 }
 
 /**
- * For each safekeeper, whether its tombstones last until it is restarted (see `findLastingTombstones`). The answer is cached, so that all
- * timelines of a rescue share one request.
+ * For each safekeeper, whether its tombstones last until it is restarted (see `findLastingTombstones`). The answer is cached, so that the
+ * rescues of all timelines share one request.
  */
 const tombstones = new WeakMap<object, Tombstones>();
 
@@ -69,8 +69,8 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined || timeoutOf(cluster.inventory, id) !== undefined) return false;
-    // If the safekeeper's Neon was too old at the last check, or was never checked, ask when the safekeeper's process started. A restart
-    // since the last check may have upgraded Neon. Skip the request if the safekeeper's Neon is known to be new enough.
+    // A cached result that says "old Neon" is valid only until the safekeeper restarts, because a restart may upgrade Neon. So ask when the
+    // safekeeper's process started, unless the cached result already says that its Neon is new enough.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
@@ -148,7 +148,8 @@ export async function findRemoteWal(
 }
 
 /**
- * The replicas that count for the search in remote storage. The search begins where their WAL ends, and sends its requests to one of them.
+ * Selects the replicas that `findRemoteWal` uses when it searches remote storage for more WAL. The search begins at the highest LSN that
+ * these replicas or the pageserver have reached. The safekeeper of one of these replicas reads remote storage on the operator's behalf.
  * `position` is the pageserver's position.
  */
 function replicasForSearch({ observation, record, rescue }: Observed, position: Lsn): Holder[] {
@@ -159,8 +160,9 @@ function replicasForSearch({ observation, record, rescue }: Observed, position: 
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
   const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
-  // Once the rescue has created its seed for this search, ask only that seed. A replica from before the loss may have its own file of a
-  // segment, and its safekeeper would then read that file instead of the one in remote storage.
+  // In the phase `Probing`, the rescue creates an empty replica (a seed) in order to search remote storage. Once that seed exists, use no
+  // other replica. A replica from before the loss may have its own file of a segment, and its safekeeper would then read that file instead
+  // of the one in remote storage.
   const start = { lsn: position, relayUntilLsn: undefined };
   const seeds = rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
   return seeds.length > 0 ? seeds : fitting;

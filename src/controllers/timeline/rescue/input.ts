@@ -105,7 +105,8 @@ function historyFor({ rescue, record }: Observed, planned: Decision['planned'], 
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
   const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
-  // Carry `shardsAgreeLsn` over from the stored baseline. The shards have the same WAL up to that LSN, whichever history is chosen.
+  // Copy `shardsAgreeLsn` from the stored baseline. It is the LSN up to which all shards have read the same WAL, and that does not depend
+  // on which history the plan chooses.
   return chosen === undefined ? undefined : withAgreedShards(record.positions.baseline, chosen);
 }
 
@@ -113,8 +114,8 @@ function historyFor({ rescue, record }: Observed, planned: Decision['planned'], 
  * The term of a compute that is assumed to have started on outdated replicas (`RescueInput.doubtedTerm`). There are two cases:
  * - Two histories conflict. The result is their highest term, but only if the pageserver's position is known, because only the pageserver
  *   can show which history to keep.
- * - The last rescue has refused to take over a compute. The result is the term of that compute, which is assumed to be running until
- *   another compute has committed on the seeds.
+ * - The last rescue has refused to let a running compute continue on the new replicas (seeds). The result is the term of that compute. The
+ *   operator assumes that the compute is still running, until another compute has committed on the seeds.
  */
 function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;

@@ -91,7 +91,7 @@ function isDeleted({ cluster, timeline: { tenantId } }: Observed, timelineId: Ti
   );
 }
 
-/** Branches that begin after the pageserver's position, and were not given up. */
+/** The branches whose branch point lies after the pageserver's position, except those that are already known to be lost. */
 function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
   if (ingested?.branches === undefined) return [];
   return ingested.branches.filter(
@@ -140,9 +140,9 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without `spec.pageservers`, report no cut, because the operator cannot list the branches that begin after it. A stored cut would also
-  // do harm if `spec.pageservers` were set much later. Intact branches may have been created after the cut in the meantime, and they would
-  // wrongly be marked as in doubt.
+  // Return no LSN without `spec.pageservers`. The LSN is used to find the branches that begin after it, and only a pageserver can list
+  // branches. Storing the LSN for later would do harm: by the time that `spec.pageservers` is set, intact branches may have been created
+  // after that LSN, and they would wrongly be marked as in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
   // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
   // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
@@ -222,7 +222,7 @@ function cutByNeon(
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
     // Say that the histories diverge at 0/300, and the pageserver was at 0/400 when the rescue was planned. If the pageserver is still
     // there, and the new history has no higher term than the replaced one, assume that the pageserver has read none of the new history. The
-    // pageserver then still has the original WAL up to 0/400, so the cut is at 0/400 and not at 0/300.
+    // pageserver then still has the original WAL up to 0/400. Only the WAL after 0/400 is gone, so return 0/400 and not 0/300.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -291,8 +291,8 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
  * Classifies the branches that begin after `cutLsn`, the LSN after which WAL was given up. `planned` has the branches that the stored
  * rescue plan lists as lost.
  * - A branch is lost if it existed before new WAL reached its branch point. That is true of all branches in `planned`.
- * - Any other branch in the pageserver's first list of branches after the cut is in doubt. It could come from the WAL that was given up or
- *   from the new WAL, so a person has to decide.
+ * - Any other branch is in doubt if it is in the first list of branches that the pageserver returns after the WAL was given up. It could
+ *   come from the WAL that was given up or from the new WAL, so a person has to decide.
  * - A branch that is missing from that first list was created from the new WAL, and is intact.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {

@@ -42,9 +42,10 @@ export async function voidOldHorizons(
 }
 
 /**
- * Whether the rescue is still copying its survivor, or has ended and no commit has been made since. Once new WAL has been written, a
- * `peer_horizon_lsn` past the end of the WAL may be the sign of another loss. `voidOldHorizons` then marks the value as invalid only if a
- * replica with the history that was given up reaches that LSN.
+ * Whether the rescue is still copying its survivor, or has ended and no commit has been made since. During that time, a `peer_horizon_lsn`
+ * past the end of the WAL is taken to come from the history that was given up. After new commits, such a value may instead show that WAL
+ * was lost again. `voidOldHorizons` then marks the value as invalid only if some replica still has the old history, and its WAL reaches
+ * that LSN.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   return (

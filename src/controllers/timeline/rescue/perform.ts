@@ -87,9 +87,9 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 
 /**
  * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. That takes two calls. The first call changes nothing, and
- * only returns the rescue with the setting's original value, which is then stored in the status. The second call shortens the setting. So
- * the original value can be put back even if the operator crashes. If the rescue of another timeline has already shortened the setting,
- * that other rescue puts it back.
+ * only returns the rescue with the setting's original value, which is then stored in the status. The second call shortens the setting.
+ * Because the original value is stored first, it can be put back even after a crash of the operator. If the rescue of another timeline has
+ * already shortened the setting, that other rescue is the one that puts the original value back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;
@@ -129,8 +129,8 @@ async function compareThroughSeed(
 }
 
 /**
- * Writes the rescue's WAL record in two rounds, so that all seeds have stored it before any is told that it is
- * committed.
+ * Writes the WAL record that Postgres needs to start to the new replicas (seeds). A first round of requests stores the record on all seeds.
+ * Only then does a second round tell the seeds that the record is committed.
  */
 async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'AppendRecord' }>, signal: AbortSignal) {
   const { timeline, observation } = observed;

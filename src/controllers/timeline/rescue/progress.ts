@@ -86,8 +86,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
   }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // If the status offers nothing but the rescue, the status message describes the loss, instead of saying why an ordinary recovery is
-  // blocked. The status also offers nothing but the rescue where `force-donor` would work too.
+  // Choose the status message. If a rescue is the only way out that the status offers, the message describes what was lost. Otherwise the
+  // message says why an ordinary recovery is blocked. Where both a rescue and `force-donor` would work, the status offers only the rescue.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -158,8 +158,9 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // Drop `foreignTerm` from an abandoned rescue, now that the timeline needs no rescue any more. Otherwise the plan for the next loss would
-  // inherit the term, and refuse a compute that has proved to be healthy.
+  // Remove `foreignTerm`, the term of a compute that was suspected of running on outdated replicas, from an abandoned rescue. The timeline
+  // needs no rescue any more, so the suspicion is over. If the term stayed, the plan for the next loss would inherit it, and refuse a
+  // compute that has proved to be healthy.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =

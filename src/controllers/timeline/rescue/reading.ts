@@ -3,7 +3,7 @@ import { isUnderWay } from '../../../domain/rescue/rescue.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import type { Observed } from '../steps.ts';
 
-// A rescue takes a step only with a recent position of the pageserver, which is read in the background.
+// The operator reads the pageserver's position in the background. A rescue acts on that position only if it was read recently.
 
 const READING_AGE_MAX_MS = 5_000;
 const PLANNED_WITH = ['lowestLsn', 'highestLsn', 'uploadedLsn', 'branches', 'startedMs'] as const;
@@ -31,7 +31,8 @@ export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReadi
 /**
  * Whether a plan may be acted on although it was made with a reading of the pageserver that was too old (`answer`). Two things must hold:
  * - The pageserver was read again in the meantime, and reported the same values for everything in `PLANNED_WITH`.
- * - Planning has taken so long that this second reading may be too old for the next reconcile. Otherwise the next reconcile can act on it.
+ * - Planning has taken so long that this second reading may be too old by the next reconcile. If the second reading is still fresh, no
+ *   exception is needed, because the next reconcile can act on that reading.
  */
 export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);

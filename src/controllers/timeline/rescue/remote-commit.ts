@@ -13,8 +13,8 @@ import { isWithinRecord } from '../../../safekeeper/wal/record-boundary.ts';
 import { compareLastCommit } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
 
-// Checks whether the WAL in remote storage continues the pageserver's ("Remote storage and the pageserver" in
-// docs/internals/histories.md).
+// Checks whether the WAL in remote storage continues the pageserver's WAL
+// ("Remote storage and the pageserver" in docs/internals/histories.md).
 
 type Asking = Pick<Observed, 'cluster' | 'timeline' | 'record'>;
 

@@ -54,8 +54,8 @@ export class Rescuer {
   }
 
   /**
-   * Takes the next step of a rescue that was decided. Returns undefined if the timeline should follow the ordinary
-   * recovery plan instead.
+   * Takes the next step of a rescue that has been started. Returns undefined if the timeline should follow the ordinary recovery plan
+   * instead.
    */
   async advance(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted | undefined> {
     const { rescue, status, tracking } = observed;
@@ -82,8 +82,8 @@ export class Rescuer {
   }
 
   /**
-   * If the timeline needs a rescue, adds the rescue's plan to the result of the ordinary recovery plan. Begins the
-   * rescue once it is decided.
+   * If the timeline needs a rescue, adds the rescue's plan to the result of the ordinary recovery plan. Starts the rescue once a person has
+   * agreed to the plan, or `autoRescue` allows the start.
    */
   async offer(stored: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
     const observed = withoutBranchesOfConflict(stored, acted);
@@ -220,9 +220,10 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * The stored plan, as input for the next plan. If the baseline shows a second history, the next plan inherits the stored `lostBranches`. So
- * in that case this function keeps only the branches that the timeline's `BranchFacts` also list as lost. The other entries may be wrong:
- * after a crash of the pageserver, a branch looks lost until the pageserver has read up to the branch point again.
+ * Returns the stored rescue plan, as input for the next plan. The stored `lostBranches` may list intact branches: after a crash of the
+ * pageserver, a branch looks lost until the pageserver has read up to the branch point again. If the baseline shows a second history, the
+ * next plan would inherit these wrong entries. So in that case the result lists only the branches that the timeline's `BranchFacts` also
+ * list as lost.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -241,8 +242,8 @@ function entryOf(
 ): RescueEntry {
   const { pageserver, ancestry } = input;
   const { foreignTerm, walForeignBytes = 0 } = observed.status.rescue ?? {};
-  // Never report fewer bytes than the stored plan did for the same foreign compute. The replicas on which those bytes were counted may have
-  // been lost since.
+  // `walForeignBytes` is the amount of WAL that a compute has written on outdated replicas. For the same compute, never report fewer bytes
+  // than the stored plan did. The replicas on which those bytes were counted may have been lost since.
   const countedBytes = foreignTerm !== undefined && foreignTerm === plan.foreignTerm?.toString() ? walForeignBytes : 0;
   return {
     ...planEntry(plan),

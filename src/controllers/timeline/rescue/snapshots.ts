@@ -42,8 +42,8 @@ function mayHide(pod: Pod, timelineId: string): boolean {
 }
 
 /**
- * Counts the timelines whose replica in quarantine reaches further in `pod` than in `other`. A snapshot takes all timelines of a volume
- * back to the same moment, so the count suggests which pod has the more recent disk.
+ * Compares the quarantined replicas of two pods, and counts the timelines whose WAL ends at a higher LSN in `pod` than in `other`. A
+ * snapshot takes all timelines of a volume back to the same moment, so the count suggests which pod has the more recent disk.
  */
 function countLeads(pod: Pod, other: Pod): number {
   return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))
