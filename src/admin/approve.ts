@@ -2,7 +2,10 @@ import { formatTarget, type Target } from '../status/objects/targets.ts';
 import { APPROVE, decide, obstacles, openProposal } from './decide.ts';
 import type { Session } from './session.ts';
 
-/** Approves the open proposal of a timeline; with `id`, only that one. */
+/**
+ * Approves a timeline's open proposal, which is a recovery that waits for a person's decision. If `id` is given, the open proposal must
+ * have that id.
+ */
 export async function approve(session: Session, target: Target, id: string | undefined): Promise<void> {
   const { console } = session;
   const shown = await openProposal(session, target, APPROVE, id);

@@ -12,7 +12,7 @@ import { clusterOf, findTimeline } from './find.ts';
 import type { Session } from './session.ts';
 import { MENTIONS } from '../domain/advice.ts';
 
-/** A kind of decision about a proposal. */
+/** A kind of decision that a person can make about a proposal (a recovery that the operator does not start without that decision). */
 export interface Decision {
   readonly verb: 'approve' | 'force-donor';
   readonly annotation: string;
@@ -36,13 +36,13 @@ export interface OpenProposal {
   readonly proposal: ProposalEntry;
 }
 
-/** Attempts when others write the object at the same time. */
+/** How many times the decision's write is attempted, if it keeps conflicting with other writes to the SafekeeperTimeline. */
 const ATTEMPTS_MAX = 10;
 const POLL_MS = 500;
 
 /**
- * The open proposal of a timeline for this kind of decision; with `id`, only that one. Throws a Failure `Refused`
- * without one, `NotFound` or `BadUsage`.
+ * Returns the timeline's open proposal. Throws a Failure `Refused` if there is no proposal, if the proposal needs the other kind of
+ * decision, or if `id` is given and the proposal has a different id. Throws `NotFound` or `BadUsage` if `target` names no timeline.
  */
 export async function openProposal(
   session: Session,
@@ -70,9 +70,9 @@ export async function openProposal(
 }
 
 /**
- * Writes the decision for exactly the proposal that was shown. The object may have changed since, the proposal and its
- * cost may not. Returns false when the same decision is already there and waits for the operator. Throws a Failure
- * `Refused` when the proposal has changed.
+ * Writes the person's decision as an annotation on the SafekeeperTimeline. The decision applies only to the proposal that the person was
+ * shown. So this throws a Failure `Refused` if the proposal's id, or the amount of WAL that it gives up, has changed since. Other changes
+ * to the object do not matter. Returns false if the annotation already has this decision, and the operator has not acted on it yet.
  */
 export async function decide(session: Session, shown: OpenProposal, decision: Decision): Promise<boolean> {
   const { client, clock, signal } = session;
@@ -84,7 +84,8 @@ export async function decide(session: Session, shown: OpenProposal, decision: De
     const written = timeline.metadata.annotations?.[decision.annotation];
     const isHandled = decision.handled(status) === id;
     if (written === id && !isHandled) return false;
-    // The operator remembers a handled value until the annotation is gone. Only then the same id counts again.
+    // The operator has already acted on an earlier decision with this proposal id. It ignores that id until it has seen the annotation
+    // removed. The annotation is removed by now, so wait for the operator to notice that before writing the id again.
     if (isHandled && written === undefined) {
       if (clock.monotonicMs() >= deadlineMs) throw unnoticed(timeline);
       await clock.sleep(POLL_MS, signal);
@@ -123,7 +124,7 @@ async function readAgain(client: KubeClient, shown: OpenProposal, signal: AbortS
   if (timeline.metadata.uid !== uid) throw refused(`timeline ${name} was deleted and created again in the meantime`);
   if (proposal === undefined) throw refused(`${what}: there is none any more. Nothing was written`);
   if (proposal.id !== shown.proposal.id || proposal.walLostBytes !== shown.proposal.walLostBytes) {
-    throw refused(`${what}: it is ${proposal.id} now. Nothing was decided: check it, then decide again`);
+    throw refused(`${what}: the current proposal is ${proposal.id}. Nothing was decided: check it, then decide again`);
   }
   return timeline;
 }
@@ -131,12 +132,12 @@ async function readAgain(client: KubeClient, shown: OpenProposal, signal: AbortS
 function unnoticed({ metadata }: SafekeeperTimeline): Failure {
   return new Failure(
     'DeadlineExceeded',
-    `this proposal for timeline ${metadata.name} was decided once before, so the annotation of that decision had to be removed first. The operator has not noticed ` +
+    `your decision for timeline ${metadata.name} was not written. The annotation of an earlier decision on this proposal had to be removed first, and the operator has not noticed ` +
       `the removal within ${limits.noticeTimeoutMs / 1_000} s: is it running? When it is, run this command again`,
   );
 }
 
-/** Why a decided recovery does not start yet, for people. */
+/** Warnings that say why the recovery does not start yet, although a person has just approved or forced it. */
 export async function obstacles(session: Session, timeline: SafekeeperTimeline): Promise<string[]> {
   const cluster = await clusterOf(session, timeline);
   const stalled = findCondition(cluster?.status?.conditions, 'Stalled');

@@ -18,7 +18,7 @@ export interface DrainOptions {
 /** Duration of a migration while all its safekeepers respond. */
 const MIGRATION_MS = 1_000;
 
-/** Checks whether the safekeeper can be drained, says what it means, asks, and writes it to `spec.drain`. */
+/** Checks that the safekeeper can be drained, prints the consequences, asks for confirmation, and adds the safekeeper to `spec.drain`. */
 export async function drain(
   session: Session,
   safekeeper: SafekeeperId,
@@ -70,17 +70,19 @@ function refuseUnlessPossible(
   if (status?.observedGeneration !== metadata.generation)
     throw refused('the operator has not read the cluster yet: is it running?');
   if (spec.drain?.some((entry) => entry.safekeeper === Number(to)) === true)
-    throw refused(`safekeeper ${to} is itself being drained`);
+    throw refused(`safekeeper ${to} is itself being drained: name another one with --to`);
   if (!isReachable(to)) throw refused(`safekeeper ${to} is unreachable, or is not in the cluster`);
   const replace = commandOf(
     { kind: 'Replace', safekeeper: Number(safekeeper), by: Number(to) },
     { ...session, cluster: metadata.name },
   );
   if (!isReachable(safekeeper))
-    throw refused(`safekeeper ${safekeeper} is unreachable. If it is gone for good, use \`${replace}\``);
+    throw refused(
+      `safekeeper ${safekeeper} is unreachable, so it cannot be drained. If it is gone for good, use \`${replace}\``,
+    );
   if (configured < timelines)
     throw refused(
-      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Their computes could go on using that safekeeper after the move, and commits would be lost. Stop the safekeeper for good, and use \`${replace}\``,
+      `safekeeper ${safekeeper} cannot be drained: ${count(timelines - configured)} on it ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Their computes could go on using that safekeeper after the move, and commits would be lost. Stop the safekeeper for good, and use \`${replace}\``,
     );
   if (spec.storageController === undefined)
     throw refused('only the storage controller can change the members of these timelines: set spec.storageController');

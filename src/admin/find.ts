@@ -59,7 +59,7 @@ export async function findCluster(
   return only;
 }
 
-/** Undefined when there is none, or when the user may not read clusters. */
+/** The timeline's SafekeeperCluster. Undefined if that cluster does not exist, or if the user may not read SafekeeperClusters. */
 export async function clusterOf(
   { client, signal }: Session,
   { metadata, spec }: SafekeeperTimeline,
@@ -73,10 +73,13 @@ export async function clusterOf(
   }
 }
 
-/** Timelines that labels select: those with an open proposal, or all. */
+/** Which of the timelines that match a label selector are wanted: only those with an open proposal, or all. */
 export type Selected = 'proposed' | 'all';
 
-/** Throws a Failure when there is none: `NotFound`, or `Refused` without proposals. */
+/**
+ * Finds the timelines that match the label selector. Throws a Failure `NotFound` if no timeline matches. Throws `Refused` if only timelines
+ * with an open proposal are wanted, and no matching timeline has a proposal.
+ */
 export async function findSelected(
   { client, namespace, signal }: Session,
   labelSelector: string,

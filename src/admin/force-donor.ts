@@ -31,7 +31,7 @@ export async function forceDonor(
   for (const obstacle of await obstacles(session, timeline)) console.warn(obstacle);
 }
 
-/** What people must know before they accept it. */
+/** The warning that a person must read before forcing a donor: which WAL is given up, and what to check first. */
 export function consequences({ timeline, proposal }: OpenProposal): string[] {
   const { tenantId, timelineId } = timeline.spec;
   const { recipient, donor, id, walLostBytes } = proposal;

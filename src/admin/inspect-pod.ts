@@ -55,7 +55,10 @@ export async function inspectPod(session: Session, id: SafekeeperId, flags: Insp
   return exitCode;
 }
 
-/** Ephemeral containers cannot mount a subPath, so it becomes a part of the directory. */
+/**
+ * Builds the ephemeral container that runs `inspect` on the safekeeper's volume. Ephemeral containers cannot mount a `subPath`. So the
+ * whole volume is mounted, and the `subPath` becomes a part of the directory that is passed to `inspect`.
+ */
 function inspectContainer(name: string, { pod, layout }: SafekeeperPod, flags: InspectPodOptions): Container {
   const restore = findRestore(pod);
   const image = flags.image ?? restore?.image;
@@ -70,7 +73,7 @@ function inspectContainer(name: string, { pod, layout }: SafekeeperPod, flags: I
     args: [
       'inspect',
       posix.join(MOUNT_PATH, below, posix.relative(mount.mountPath, dataDirectory)),
-      // It shares the safekeeper's limits.
+      // Use only one thread, because this container shares the resource limits of the safekeeper's pod.
       '--threads=1',
       ...(['deep', 'json'] as const).filter((flag) => flags[flag] === true).map((flag) => `--${flag}`),
       ...(flags.timeline === undefined ? [] : [`--timeline=${flags.timeline}`]),

@@ -7,30 +7,35 @@ import { KubeApiError } from '../kube/api-error.ts';
 import { explained, listObjects } from '../status/objects/objects.ts';
 import type { Session } from './session.ts';
 
-// Shared by the commands that take a safekeeper out of its timelines.
+// Code shared by the commands `drain` and `replace`, which move a safekeeper's timelines to another safekeeper.
 
-/** While many timelines change, the operator writes the cluster's status all the time. */
+/**
+ * How many times the write of the cluster's spec is attempted. The write can conflict repeatedly, because the operator writes the cluster's
+ * status all the time while many timelines change.
+ */
 const WRITE_ATTEMPTS = 10;
 
-/** What the timelines say about a safekeeper's replacement. */
+/**
+ * Counts of the timelines that are affected when a safekeeper is drained or replaced. The *successor* is the safekeeper that takes over.
+ */
 export interface Survey {
-  /** Timelines that it has, or had when it last responded. */
+  /** Timelines that the leaving safekeeper has, or had when it last responded. */
   readonly timelines: number;
-  /** Timelines whose members only a membership change can replace. */
+  /** Timelines with a membership configuration. Only the storage controller can change the members of such a timeline. */
   readonly configured: number;
-  /** Timelines that its successor has by now. */
+  /** Timelines that have already moved to the successor. */
   readonly moved: number;
-  /** Those of them whose members the storage controller has changed. */
+  /** How many of the timelines in `moved` were moved by the storage controller, because they have a membership configuration. */
   readonly movedByController: number;
-  /** Timelines that lack another replica as well. */
+  /** Timelines whose replica on another safekeeper is not in the state `Present` either. */
   readonly exposed: number;
-  /** Timelines with a configuration that names the successor already, so that it cannot take the place. */
+  /** Timelines whose membership configuration already names the successor. They cannot move, because a safekeeper cannot count twice. */
   readonly shared: number;
-  /** The same for timelines without a configuration. */
+  /** Timelines without a membership configuration of which the successor is already a member. They cannot move either. */
   readonly sharedPlain: number;
-  /** Whether the successor can take no place at all: each known timeline is one of the latter. */
+  /** Whether no timeline can move to the successor, because every timeline that has a SafekeeperTimeline is counted in `sharedPlain`. */
   readonly isUseless: boolean;
-  /** Whether some of its timelines have no object, so that `exposed` may be too low. */
+  /** Whether some of the leaving safekeeper's timelines have no SafekeeperTimeline. They were not examined, so `exposed` may be too low. */
   readonly isPartial: boolean;
   /** Average duration of the last recoveries; undefined when there was none. */
   readonly recoveryMs: number | undefined;
@@ -88,7 +93,8 @@ export async function survey(
   const listed = status?.safekeepers?.find((entry) => entry.id === id)?.timelines ?? 0;
   const recoveryMs = recoveries === 0 ? undefined : durationMs / recoveries;
   const all = Math.max(seen.timelines, listed);
-  // Not every timeline has an object, and those without one are like the others.
+  // Not every timeline has a SafekeeperTimeline. If all timelines that have such an object have a membership configuration, assume that the
+  // rest have a configuration too. If no timeline has an object, assume so if the spec names a storage controller.
   const areAllConfigured =
     seen.timelines === 0 ? spec.storageController !== undefined : seen.configured === seen.timelines;
   const isUseless = seen.timelines > 0 && seen.sharedPlain === seen.timelines;
@@ -102,14 +108,17 @@ export async function survey(
   };
 }
 
-/** Fails when the spec has changed since it was read. The operator may write the status at any time. */
+/**
+ * Writes `spec.replace` or `spec.drain`. Fails if the cluster's spec has changed since it was read. If only the status has changed, which
+ * the operator may write at any time, the write is tried again.
+ */
 export async function write(
   { client, signal }: Session,
   { metadata }: SafekeeperCluster,
   spec: Pick<SafekeeperCluster['spec'], 'replace' | 'drain'>,
 ): Promise<void> {
   const { uid, generation } = metadata;
-  // An empty list is removed.
+  // Write null instead of an empty list, so that the merge patch removes the field from the spec.
   const lists = Object.fromEntries(
     Object.entries(spec).map(([field, entries]) => [field, entries?.length === 0 ? null : entries]),
   );
@@ -129,7 +138,10 @@ export async function write(
   }
 }
 
-/** Adds an entry. Those that name the leaving safekeeper as their successor go on to the new one. */
+/**
+ * Adds an entry to `spec.replace` or `spec.drain`. If earlier entries name the leaving safekeeper as their successor, they are changed to
+ * name the new entry's successor.
+ */
 export function withEntry<Entry extends { readonly safekeeper: number }>(
   others: readonly Entry[],
   entry: Entry,
@@ -141,7 +153,10 @@ export function withEntry<Entry extends { readonly safekeeper: number }>(
   ];
 }
 
-/** Result of an `--undo` that found nothing: the id may be mistyped while another safekeeper is on its way out. */
+/**
+ * The message for an `--undo` of a safekeeper that is not being drained or replaced. The message lists the safekeepers that are, because
+ * the person may have mistyped the id.
+ */
 export function notLeaving(
   safekeeper: SafekeeperId,
   leaving: 'drained' | 'replaced',

@@ -27,25 +27,31 @@ import { ordersUnderWay } from '../protection/pods/steering.ts';
 
 export interface NewDiskOptions {
   readonly cluster?: string;
-  /** Gives the disk up, although timelines need it. */
+  /** Replaces the disk even if it may have the only copy of some commits. */
   readonly acceptLoss?: boolean;
   readonly yes?: boolean;
 }
 
-/** For the operator's first probe of a safekeeper that has just gone. */
+/** How long the command waits for the operator to notice that the safekeeper has stopped responding. */
 const SILENCE_TIMEOUT_MS = 30_000;
 const STEPS_TIMEOUT_MS = 2 * 60_000;
 const POLL_MS = 1_000;
-/** The old pod, and new pods that were created without the webhook. */
+/**
+ * The most times that the command deletes the safekeeper's pod. It deletes the old pod, and then each new pod that was created without the
+ * changes of the operator's webhook.
+ */
 const POD_DELETIONS_MAX = 5;
 
-/** `repair --new-disk`: the operator's own steps, with the user's permissions. Run again, it finishes what it has begun. */
+/**
+ * Runs `repair --new-disk`. The command takes the steps that the operator would take to replace a volume, but with the user's permissions.
+ * If the command was interrupted, running it again finishes the replacement.
+ */
 export async function giveNewDisk(session: Session, id: number, flags: NewDiskOptions): Promise<void> {
   const { client, console, signal } = session;
   const first = await decide(session, id, flags);
   for (const line of [...(await requireOperator(session)), ...warningsOf(first.facts, first.disk)]) console.warn(line);
   if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
-  // A person may take long to respond.
+  // Check everything again after the prompt, because the person may have taken long to confirm.
   const { disk, facts } = flags.yes === true ? first : await decide(session, id, flags);
   if (disk.claimUid !== first.disk.claimUid)
     throw refused(`claim ${disk.claim} was replaced meanwhile, nothing was deleted`);
@@ -86,7 +92,8 @@ async function decide(
     const facts = await readFacts(session, await findCluster(session, flags.cluster), id, undefined);
     if (facts.decided !== undefined)
       return { facts, disk: { ...facts.decided, decidedAt: formatTimestamp(facts.nowMs), isOver: undefined } };
-    // A person at a terminal confirms the loss after reading of it.
+    // If the status suggests giving up the disk, a person at a terminal needs no `--accept-loss`. That person is warned about the loss of
+    // commits, and has to confirm it at the prompt.
     const isOffered = facts.outage?.remedy === 'GiveUpDisk' && flags.yes !== true;
     const acceptsLoss = (flags.acceptLoss === true || isOffered) && whyIndispensable(facts.view, id) !== undefined;
     const step = planNewDisk({ ...facts, acceptsLoss: acceptsLoss || undefined });
@@ -100,7 +107,7 @@ async function decide(
   }
 }
 
-/** What overrules the refusal, if anything does. */
+/** Text to append to a refusal, with the command that lets a person accept the risk and go on. Empty if there is no such command. */
 function alternativeTo(
   { namespace, connectionArguments }: Session,
   facts: DiskFacts,
@@ -115,7 +122,7 @@ function alternativeTo(
   return `, or accept that risk with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
 }
 
-/** Returns the step at which it has stopped. */
+/** Takes the steps that replace the disk, until no step is left for this command or the time is up. Returns the first step not taken. */
 async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions): Promise<DiskStep> {
   const { client, namespace, console, clock, signal } = session;
   let deletions = 0;
@@ -138,8 +145,9 @@ async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions):
 }
 
 /**
- * Without `disk`, an earlier decision counts only until its claim has been created again, because only the decision
- * stores what that claim looked like.
+ * Reads the facts for planning the next step. `disk` is the decision that this run of the command is carrying out, if it has made one.
+ * Otherwise an earlier stored decision is resumed, but only while the PVC that it names is deleted and not yet created again. The stored
+ * decision is needed then, because nothing else says what that PVC looked like.
  */
 async function readFacts(
   session: Session,

@@ -10,7 +10,7 @@ import { describeAdvice } from '../domain/advice.ts';
 
 const ATTEMPTS_MAX = 10;
 
-/** Pauses an object: for a time by the annotation, otherwise by its spec. */
+/** Pauses a cluster or a timeline. With a duration, the end of the pause is written to an annotation. Otherwise `spec.paused` is set. */
 export async function pause(session: Session, target: Target, durationMs: number | undefined): Promise<void> {
   const { console, clock } = session;
   const found = await findOne(session, target);

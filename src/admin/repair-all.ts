@@ -35,7 +35,8 @@ export async function repairAll(session: Session, flags: RepairAllOptions): Prom
   for (const line of describePause(first.view, flags.dryRun === true ? Infinity : TIMELINES_SHOWN_MAX)) tell(line);
   if (flags.dryRun === true) return;
   if (flags.yes !== true) await confirm(console, 'the name of the cluster', first.view.name);
-  // A person may take long to respond, and somebody else may be restarting a pod.
+  // Check the pods again, because the person may have taken long to confirm. Then take the lock for stopping pods, because somebody else
+  // may be about to restart a pod.
   const pods = await poll(
     session,
     TURN_TIMEOUT_MS,
@@ -43,7 +44,7 @@ export async function repairAll(session: Session, flags: RepairAllOptions): Prom
     async () => {
       const { view, pods: now } = await check(session, flags);
       if (uidsOf(now) !== uidsOf(first.pods)) throw refused('the pods have changed meanwhile, nothing was deleted');
-      // The permission to delete the pods is enough.
+      // Go on without the lock if the user may not patch pods. This command requires only the permission to delete them.
       const taken = await unlessForbidden(takeTurnFor(client, view.pods, now, clock.wallTimeMs(), signal));
       return taken?.length === 0 ? undefined : now;
     },
@@ -81,10 +82,10 @@ function describePause({ status }: GateView, shownMax: number): string[] {
   ];
 }
 
-/** Throws a Failure `Refused` unless all pods may go. */
+/** Throws a Failure `Refused` unless all safekeeper pods may be deleted at the same time. */
 async function check(session: Session, flags: RepairAllOptions) {
   const view = await readGateView(session, flags);
-  // The new pods get their rosters from the operator.
+  // Require a running operator, because the new pods get their rosters from it.
   const warnings = await requireOperator(session);
   const { pods, blockers } = planRestartOfAll(view);
   const [blocker] = blockers;

@@ -23,23 +23,23 @@ export interface RepairOptions {
   readonly cluster?: string;
   readonly newDisk?: boolean;
   readonly acceptLoss?: boolean;
-  /** Replicas to replace, whatever the check at the start finds. */
+  /** The timelines whose replicas `restore` must replace, even if its own check finds nothing wrong with them when the pod starts. */
   readonly timeline?: readonly TenantTimelineId[];
   readonly yes?: boolean;
 }
 
 const REQUEST_TIMEOUT_MS = 60_000;
 
-/** Acts with the user's own permissions. */
+/** Runs the command `repair`: restarts the safekeeper's pod, or gives it a new disk. Uses the user's permissions, not the operator's. */
 export async function repair(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<void> {
   const { console } = session;
   const follow = `follow the repair with ${commandOf({ kind: 'Watch' }, session)}`;
   if (flags.newDisk !== true) return console.print(`pod/${await restart(session, id, flags)} deleted: ${follow}`);
   await giveNewDisk(session, Number(id), flags);
-  console.print(`Safekeeper ${id} has an empty claim: ${follow}`);
+  console.print(`Safekeeper ${id} has a new, empty PVC: ${follow}`);
 }
 
-/** Returns the name of the pod. */
+/** Deletes the safekeeper's pod, so that `restore` runs in the new pod. Returns the name of the deleted pod. */
 async function restart(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<string> {
   const { client, console, clock, signal } = session;
   const first = await check(session, id, flags);
@@ -50,7 +50,8 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   );
   if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
   if (flags.timeline !== undefined) await requestRepair(session, id, first.pod, flags);
-  // A person may take long to respond, and somebody else may be restarting another pod.
+  // Check the pods again, because the person may have taken long to confirm. Then take the lock for stopping pods, because somebody else
+  // may be about to restart another pod.
   await poll(
     session,
     REQUEST_TIMEOUT_MS,
@@ -58,7 +59,7 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
     async () => {
       const { pod, pods } = await check(session, id, flags);
       if (pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
-      // The permission to delete the pod is enough for a repair.
+      // Go on without the lock if the user may not patch pods. A repair requires only the permission to delete the pod.
       const isTaken = await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal).then(Boolean));
       return isTaken === false ? undefined : pod;
     },
@@ -67,7 +68,10 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   return name;
 }
 
-/** Ends when the operator has stored the request, which it passes on to the new pod. */
+/**
+ * Annotates the pod with the timelines whose replicas must be replaced, and waits until the operator has copied that list to the cluster's
+ * status. The operator passes the list on to the new pod.
+ */
 async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags: RepairOptions) {
   const { name, uid } = pod.metadata;
   if (findRestore(pod) !== undefined && !readsRoster(pod))
@@ -89,13 +93,16 @@ async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags
   );
 }
 
-/** Throws a Failure `Refused` unless the pod may go. */
+/** Throws a Failure `Refused` unless the safekeeper's pod may be deleted now. */
 async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {
   const cluster = await findCluster(session, flags.cluster);
   const found = await findSafekeeperPod(session, cluster, id);
   const { pod, layout } = found;
   const what = `pod ${pod.metadata.name}`;
-  if (isTerminating(pod)) throw refused(`${what} is terminating: if its node is gone for good, add --new-disk`);
+  if (isTerminating(pod))
+    throw refused(
+      `${what} is already terminating, so it cannot be restarted: if its node is gone for good, add --new-disk`,
+    );
   const view = await readGateView(session, cluster, found);
   const isRunning =
     view.status.safekeepers?.some((each) => each.id === Number(id) && each.reachable) === true || isReady(pod);

@@ -17,7 +17,7 @@ export interface ReplaceOptions {
 /** Duration of a migration away from a dead safekeeper. */
 const MIGRATION_MS = 8_000;
 
-/** Checks whether the replacement is safe, says what it means, asks, and writes it to `spec.replace`. */
+/** Checks that the replacement is safe, prints the consequences, asks for confirmation, and adds the safekeeper to `spec.replace`. */
 export async function replace(
   session: Session,
   safekeeper: SafekeeperId,
@@ -32,7 +32,7 @@ export async function replace(
   const copied = affected.moved - affected.movedByController;
   if (successor !== undefined && successor !== Number(by) && copied > 0)
     throw refused(
-      `safekeeper ${successor} has ${count(copied)} of safekeeper ${safekeeper} already, and their computes may be using safekeeper ${successor}`,
+      `this replacement cannot be undone or given another successor: safekeeper ${successor} has ${count(copied)} of safekeeper ${safekeeper} already, and computes may be using the new replicas`,
     );
   if (undo || by === undefined) {
     if (others.length === (cluster.spec.replace ?? []).length) {
@@ -65,10 +65,10 @@ function refuseUnlessSafe(
   if (status?.observedGeneration !== metadata.generation)
     throw refused('the operator has not read the cluster yet: is it running?');
   if (spec.replace?.some((entry) => entry.safekeeper === Number(by)) === true)
-    throw refused(`safekeeper ${by} is itself being replaced`);
+    throw refused(`safekeeper ${by} is itself being replaced: name another successor`);
   if (former === undefined)
     throw refused(
-      `safekeeper ${safekeeper} is not in the cluster, so the operator would not notice if it started again`,
+      `safekeeper ${safekeeper} cannot be replaced: it is not in the cluster, so the operator would not notice if that safekeeper started again`,
     );
   if (successor?.reachable !== true) throw refused(`safekeeper ${by} is unreachable, or is not in the cluster`);
   if (former.reachable)
@@ -92,7 +92,7 @@ function consequences(
   affected: Survey,
 ): string[] {
   const { timelines, configured, exposed, shared, sharedPlain, recoveryMs } = affected;
-  // The API server has filled in the defaults. All copies go to one safekeeper.
+  // The API server has filled in the defaults of both limits. `maxPerRecipient` applies too, because all copies go to the successor.
   const concurrent = Math.min(spec.recovery?.maxConcurrent ?? 1, spec.recovery?.maxPerRecipient ?? 1);
   const copied = timelines - configured - sharedPlain;
   const duration =
@@ -116,7 +116,7 @@ function consequences(
       : []),
     ...(exposed > 0
       ? [
-          `${affected.isPartial ? 'At least ' : ''}${count(exposed)} ${exposed === 1 ? 'lacks' : 'lack'} another replica, too, and may have to wait until that replica is back.`,
+          `${affected.isPartial ? 'At least ' : ''}${count(exposed)} ${exposed === 1 ? 'lacks' : 'lack'} a replica on another safekeeper too, and may not move until that replica is back.`,
         ]
       : []),
     '',

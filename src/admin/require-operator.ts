@@ -3,7 +3,10 @@ import { describeNotice } from '../status/model/operator-notice.ts';
 import { OperatorWatch } from '../status/reading/operator-watch.ts';
 import type { Session } from './session.ts';
 
-/** Without an operator the status says nothing about now. Returns what could not be checked. */
+/**
+ * Throws a Failure `Refused` if no operator is running, because the cluster's status may then be out of date. Returns warnings if it cannot
+ * be checked whether an operator is running.
+ */
 export async function requireOperator({ client, namespace, clock }: Session): Promise<string[]> {
   await using watch = new OperatorWatch(client, clock, namespace);
   const notices = await watch.check();

@@ -26,7 +26,8 @@ export async function idOfSafekeeper(
 ): Promise<SafekeeperId> {
   if (typeof named !== 'object') return named;
   const cluster = await findCluster(session, clusterName);
-  // Without discovery the addresses name the pods.
+  // Without `spec.discovery` there is no selector for listing pods. Use the pod names that the operator has taken from the safekeepers'
+  // URLs.
   const listed = cluster.spec.discovery === undefined ? cluster.status?.safekeepers : undefined;
   const known = parseSafekeeperId(String(listed?.find(({ pod }) => pod === named.pod)?.id));
   if (known !== undefined) return known;
@@ -62,7 +63,9 @@ export async function findSafekeeperPod(
   const [pod, another] = pods.filter((each) => idOf(each) === Number(id));
   if (pod === undefined) throw refused(`no pod of cluster ${metadata.name} is known to be safekeeper ${id}`);
   if (another !== undefined)
-    throw refused(`pods ${pod.metadata.name} and ${another.metadata.name} are both safekeeper ${id}`);
+    throw refused(
+      `pods ${pod.metadata.name} and ${another.metadata.name} both have the safekeeper id ${id}, so it is unclear which pod is meant`,
+    );
   const layout = layoutOf(pod, identities);
   if (!layout.ok) throw refused(`pod ${pod.metadata.name}: ${layout.error.message}`);
   return { pod, layout: layout.value, others: pods.filter((each) => each !== pod) };

@@ -2,11 +2,13 @@ import type { Clock } from '../base/clock.ts';
 import { Failure, refused } from '../base/failure.ts';
 import { KubeClient } from '../kube/kube-client.ts';
 
-/** What a command that changes objects works with. */
+/** What every command that changes Kubernetes objects needs: the API client, the namespace, the terminal and the clock. */
 export interface Session {
   readonly client: KubeClient;
   readonly context?: string | undefined;
-  /** ` --context prod`: sends a suggested command to the same API server. */
+  /**
+   * Flags such as ` --context prod`. They are appended to each suggested command, so that it reaches the same API server as this command.
+   */
   readonly connectionArguments?: string;
   readonly namespace: string;
   readonly console: Console;
@@ -24,7 +26,9 @@ export interface Console {
   readonly ask: ((question: string) => Promise<string | undefined>) | undefined;
 }
 
-/** Has a person type `word`. `what` names it in the prompt. Throws a Failure `Refused` otherwise. */
+/**
+ * Asks the person to confirm by typing `word`, which the prompt describes as `what`. Throws a Failure `Refused` unless that word is typed.
+ */
 export async function confirm({ ask }: Console, what: string, word: string): Promise<void> {
   if (ask === undefined)
     throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
@@ -33,7 +37,7 @@ export async function confirm({ ask }: Console, what: string, word: string): Pro
 
 const POLL_MS = 1_000;
 
-/** Reads until there is a result. Throws a Failure `DeadlineExceeded` that begins with `problem`. */
+/** Calls `read` until it returns a value. After the timeout, throws a Failure `DeadlineExceeded` whose message begins with `problem`. */
 export async function poll<Result>(
   { clock, signal }: Session,
   timeoutMs: number,

@@ -65,8 +65,8 @@ const DRAIN_TIMEOUT_MS = 0;
 const RETRY_DELAY_MAX_MS = 30_000;
 
 /**
- * Runs the controllers until `drain` (an orderly stop) or `signal` (loss of leadership) is aborted. Either cancels the
- * running recoveries, which the next leader plans again.
+ * Runs the controllers until `drain` (an orderly stop) or `signal` (loss of leadership) is aborted. In both cases the running recoveries
+ * are cancelled, and the next leader plans them again.
  */
 export async function runControllers(
   options: RunControllersOptions,
@@ -272,7 +272,7 @@ export async function runControllers(
   await Promise.all([timelineReconciler.executor.settled(), ledgers.saveAll(signal)]);
 }
 
-/** Makes a controller wait for a cache that it reads, without reacting to its changes. */
+/** Makes a controller wait until a cache is filled. Later changes in that cache cause no reconcile. */
 function onlySynced({ store }: { readonly store: Pick<Source, 'hasSynced' | 'waitForSync'> }): Source {
   return {
     hasSynced: () => store.hasSynced(),

@@ -2,7 +2,7 @@ import { TIMELINE_NAMES } from '../api/names.ts';
 import { type Clock, formatTimestamp } from '../base/clock.ts';
 import type { KubeObject } from '../kube/object.ts';
 
-/** Time for Kubernetes to remove an object whose deletion has begun. */
+/** How long the operator waits for a deleted object to disappear. After that, the object's status reports that the deletion is held up. */
 const DELETION_TIMEOUT_MS = 60_000;
 
 export type Terminating =

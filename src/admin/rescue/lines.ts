@@ -6,20 +6,23 @@ import type { Note } from './survey.ts';
 
 // What `rescue` prints.
 
-/** `Ready`: it can be decided. `Healed`: it needs no rescue any more. `Changed`: its plan is another by now. */
+/**
+ * Where a timeline stands in the command `rescue`. `Ready`: the command can write the person's decision for the timeline. `Healed`: the
+ * timeline needs no rescue any more. `Changed`: the plan that the person was shown is no longer the current plan.
+ */
 export type Result = 'Ready' | 'Refused' | 'UnderWay' | 'Rescued' | 'Healed' | 'Changed' | 'Retired' | 'Cancelled';
 
 export interface Case {
   readonly timeline: SafekeeperTimeline;
   readonly result: Result;
-  /** Why it does not go on. */
+  /** Why the timeline's rescue cannot begin or continue. */
   readonly note?: Note | undefined;
 }
 
-/** Of each group. `-o json` has all. */
+/** The most timelines that are listed in each group of the output. `-o json` lists all timelines. */
 const SHOWN_MAX = 10;
 
-/** One paragraph for each group of timelines with the same story. */
+/** Describes the rescue plans. Timelines whose plans have the same description share one paragraph. */
 export function planLines(cases: readonly Case[], nowMs: number): string[] {
   return groupsOf(cases, (each) => storyLines(each, nowMs).join('\n')).flatMap((group) => [
     `${countOf(group.length, 'timeline')}${group[0]?.result === 'UnderWay' ? ', already being rescued' : ''}`,
@@ -43,7 +46,7 @@ function positionOf({ timeline }: Case, nowMs: number): string {
   return entry === undefined || entry.refusal !== undefined ? '' : `  ${describePosition(entry, nowMs)}`;
 }
 
-/** `3 done, 11 uploading` */
+/** Counts the timelines in each phase of their rescues, for example `11 uploading, 3 rescued`. */
 export function progressLine(cases: readonly Case[]): string {
   const wordOf = ({ result, timeline }: Case) => {
     const phase = timeline.status?.rescue?.phase ?? 'Planned';
@@ -56,7 +59,7 @@ export function progressLine(cases: readonly Case[]): string {
     .join(', ');
 }
 
-/** What has come of it, and what to do next. */
+/** Describes the result of each timeline's rescue, and what the person should do next. */
 export function resultLines(cases: readonly Case[], nowMs: number): string[] {
   return groupsOf(cases, adviceOf).flatMap((group) => [
     `${countOf(group.length, 'timeline')}: ${group[0] === undefined ? '' : adviceOf(group[0])}`,
@@ -95,7 +98,7 @@ export function noteLines({ problem, command }: Note): string[] {
   return command === undefined ? [problem] : [problem, `    $ ${command}`];
 }
 
-/** A command that all share stands once. */
+/** Lists the group's timelines, each with its suggested command. If all have the same command, it is printed only once, at the end. */
 function listOf(group: readonly Case[], describe: (each: Case) => string): string[] {
   const commands = new Set(group.map(({ note }) => note?.command));
   const commandOf = (each: Case | undefined) =>
@@ -113,7 +116,7 @@ function nameOf({ timeline }: Case): string {
   return timeline.metadata.name;
 }
 
-/** Timelines that lose most come first in each. */
+/** Groups the timelines by `keyOf`. Within each group, the timelines that lose the most WAL come first. */
 function groupsOf(cases: readonly Case[], keyOf: (each: Case) => string): Case[][] {
   const lost = ({ timeline }: Case) => timeline.status?.rescue?.walLostBytes ?? 0;
   const groups = new Map<string, Case[]>();

@@ -26,18 +26,23 @@ import { forReader } from '../../status/model/commands.ts';
 
 export interface RescueOptions extends Choice {
   readonly deleteOutdated: boolean;
-  /** `Cancel` ends rescues that are under way, or could begin without another word. `Retire` gives up timelines that cannot go on. */
+  /**
+   * `Cancel` ends rescues that are under way, and stops those that could begin without a further decision by a person. `Retire` gives up
+   * timelines that cannot go on.
+   */
   readonly order: 'Begin' | 'Cancel' | 'Retire';
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly isJson: boolean;
-  /** How long it follows the operator. */
+  /** How long the command waits for the operator to finish, and prints the progress. */
   readonly timeoutMs: number;
-  /** The command line for the same timelines, without what it allows. */
+  /**
+   * The command line that selects the same timelines, without the flags `--gone` and `--delete-outdated`. Suggested commands begin with it.
+   */
   readonly commandLine: string;
 }
 
-/** `None`: nothing was, or would be, rescued of what needs it. */
+/** How many of the timelines that need a rescue were rescued, or would be in a dry run. `None` means that every rescue was refused. */
 export type Rescued = 'All' | 'Some' | 'None';
 
 const GOALS = { Begin: 'Rescued', Cancel: 'Cancelled', Retire: 'Retired' } as const;
@@ -48,10 +53,13 @@ const NOTHING = {
 } as const;
 
 const WRITES_AT_ONCE = 16;
-/** The operator repeats a failed step every second. */
+/**
+ * The command stops waiting for a rescue whose problem has lasted this long. A shorter problem may pass, because the operator retries a
+ * failed step every second.
+ */
 const PROBLEM_MS_MAX = 20_000;
 
-/** Prints the operator's plans, asks once, writes the decisions, and follows them. */
+/** Prints the operator's rescue plans, asks once for confirmation, writes the decisions, and prints the progress of the rescues. */
 export async function rescue(session: Session, options: RescueOptions): Promise<Rescued> {
   const { console, clock } = session;
   const { isJson, dryRun, order } = options;
@@ -87,7 +95,7 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
   return cases.every(({ result }) => result === 'Refused') ? 'None' : 'Some';
 }
 
-/** Undefined for a timeline that the order does not concern. */
+/** Decides whether `--cancel` or `--retire` can be applied to the timeline. Undefined if the timeline has nothing to cancel or retire. */
 function caseToEnd(
   timeline: SafekeeperTimeline,
   order: 'Cancel' | 'Retire',
@@ -144,7 +152,10 @@ function resumeCommand(session: Session, { metadata, spec }: SafekeeperTimeline)
   return commandOf({ kind: 'Resume', of: isOwn ? 'Timeline' : 'Cluster' }, address);
 }
 
-/** Each value names the plan that was shown, so the operator carries out no other. */
+/**
+ * Asks for confirmation (except for `--cancel`), and writes the decision as an annotation on each timeline. The annotation contains the id
+ * of the plan that the person was shown, so the operator cannot carry out a different plan.
+ */
 async function decide(
   session: Session,
   ready: readonly Case[],
@@ -157,7 +168,7 @@ async function decide(
     say([
       order === 'Begin'
         ? `Keep computes and pageservers running. After the rescue of ${count}, a lost disk that turns up cannot be used again.`
-        : `This gives up ${count}. Nothing is deleted, but a retired timeline no longer keeps a safekeeper from being stopped.`,
+        : `This gives up ${count}. Nothing is deleted, but a retired timeline no longer blocks the restart or eviction of safekeeper pods.`,
     ]);
     if (!yes) await confirm(console, 'the word', order === 'Begin' ? 'rescue' : 'retire');
   }
@@ -169,7 +180,7 @@ async function decide(
   });
 }
 
-/** Until each has ended or needs a person, or the time is up. */
+/** Prints the progress of the rescues, until each rescue has ended or needs a person, or until the timeout. */
 async function follow(
   session: Session,
   decided: readonly Case[],
@@ -202,7 +213,11 @@ async function follow(
   }
 }
 
-/** A decision that was withdrawn in time needs no operator: none begins a rescue on an object that has changed since its read. */
+/**
+ * Whether `--cancel` has taken effect. If the rescue has not begun yet, the command need not wait for the operator. Writing the
+ * cancellation has changed the SafekeeperTimeline, and the operator never begins a rescue if the object has changed since the operator read
+ * it.
+ */
 function isCancelled(before: Case, now: Case): boolean {
   const [earlier, later] = [before, now].map(({ timeline }) => timeline.status?.rescue);
   const { phase = 'Planned' } = later ?? {};
@@ -228,7 +243,10 @@ function progressOf(session: Session, decided: SafekeeperTimeline, timeline: Saf
   return { timeline, result: 'UnderWay', note: problemOf(session, timeline) };
 }
 
-/** The ordinary plan copies a survivor, and reports its own obstacles. */
+/**
+ * What keeps a running rescue from going on, if anything. In the phase `Copying`, ordinary recoveries copy the survivor to the other
+ * members. They report their problems in the timeline's condition `Stalled` and its message, not in `status.rescue`.
+ */
 function problemOf(session: Session, { status }: SafekeeperTimeline): Note | undefined {
   const { rescue: entry, conditions, message, alternative } = status ?? {};
   const isStalled = entry?.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';

@@ -13,7 +13,7 @@ import type { Session } from '../session.ts';
 import { commandOf, MAKE_OBJECTS } from '../../domain/advice.ts';
 import { restartedIn } from '../../status/model/consent.ts';
 
-/** Which timelines a person means. Without names and labels, all of the namespace. */
+/** The timelines that a person has selected on the command line. Without names or labels, all timelines of the namespace are selected. */
 export interface Choice {
   /** Timelines, and clusters with all their timelines. */
   readonly targets: readonly Target[];
@@ -29,9 +29,9 @@ export interface Note {
 }
 
 export interface Survey {
-  /** Those with a plan, a rescue that is under way, or a lost quorum that waits for a person. */
+  /** The timelines that have a rescue plan, are being rescued, or have lost their quorum and wait for a person. */
   readonly timelines: readonly SafekeeperTimeline[];
-  /** What keeps other timelines from having a plan. */
+  /** Problems that keep the operator from planning the rescue of further timelines. */
   readonly notes: readonly Note[];
   /** By cluster: the safekeeper whose pod the operator is restarting. */
   readonly restarting: ReadonlyMap<string, number | undefined>;
@@ -39,14 +39,23 @@ export interface Survey {
   readonly automatic: ReadonlySet<string>;
 }
 
-/** Without progress. Pods need this long to find that all disks are empty, and the operator to read them. */
+/**
+ * How long the command waits for missing rescue plans. The time starts again whenever fewer plans are missing. It covers the time that
+ * `restore` needs to find out that all disks are empty, and that the operator then needs to read the safekeepers.
+ */
 const SETTLE_MS_MAX = 45_000;
 const POLL_MS = { min: 1_000, max: 15_000 };
-/** A list of hundreds costs the API server as much as the operator's writes of them, which it would slow down. */
+/**
+ * The largest share of its time that the command spends on listing SafekeeperTimelines. Listing hundreds of objects loads the API server as
+ * much as writing them, so frequent lists would slow down the operator's writes.
+ */
 const LISTING_SHARE_MAX = 1 / 6;
 const UNPROVEN_SHOWN_MAX = 10;
 
-/** Waits a while for plans that the operator is about to make. One that does not wait also finds decisions without a plan. */
+/**
+ * Finds the selected timelines that need a rescue. If `waits` is true, this waits a while for plans that the operator is about to make. If
+ * it is false (for `--cancel`), the result also includes timelines that have no plan, but have a decision that is not carried out yet.
+ */
 export async function survey(session: Session, { targets, selector, gone }: Choice, waits: boolean): Promise<Survey> {
   const { clock, console } = session;
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
@@ -78,7 +87,7 @@ export async function survey(session: Session, { targets, selector, gone }: Choi
     const count = listed.filter((each) => !hasPlan(each) || isOutdated(each)).length + Math.max(0, unlisted);
     if (count > 0 && count < fewest.count) fewest = { count, atMs: clock.monotonicMs() };
     const timelines = listed.filter(isConcerned);
-    // Having found nothing is no proof.
+    // Even if no timeline reports a lost quorum, a rescue may be needed. So look for statuses that do not confirm an intact quorum.
     const unproven =
       timelines.length > 0 ? [] : await findUnproven(session, clusters, isWhole ? undefined : { selector, isChosen });
     const isSettled = count + unproven.length === 0 && !clusters.some(isChanging);
@@ -100,13 +109,19 @@ export async function survey(session: Session, { targets, selector, gone }: Choi
   }
 }
 
-/** Waits the longer, the longer the list that began at this monotonic time in ms has taken. */
+/**
+ * Pauses between two lists of the timelines. The longer the last list took, the longer the pause. `beganMs` is the monotonic time at which
+ * that list began.
+ */
 export async function pauseAfterList({ clock, signal }: Session, beganMs: number): Promise<void> {
   const pauseMs = (clock.monotonicMs() - beganMs) * (1 / LISTING_SHARE_MAX - 1);
   await clock.sleep(Math.min(POLL_MS.max, Math.max(POLL_MS.min, pauseMs)), signal);
 }
 
-/** What does not show that its quorum is intact: whole clusters, or the chosen timelines. */
+/**
+ * Returns a note for each cluster whose status does not confirm that its quorums are intact. If `part` is given, the timelines that it
+ * selects are checked instead of the clusters.
+ */
 async function findUnproven(
   session: Session,
   clusters: readonly SafekeeperCluster[],
@@ -132,7 +147,10 @@ function isProven({ status }: SafekeeperCluster | SafekeeperTimeline): boolean {
   return findCondition(status?.conditions, 'QuorumIntact')?.status === 'True';
 }
 
-/** Labels that select nothing may be mistyped. That is harmless only where nothing is lost: healthy timelines need no object. */
+/**
+ * Handles a label selector that matches no SafekeeperTimeline, and so may be mistyped. Throws a Failure `NotFound` if any timeline in the
+ * namespace may need a rescue. Otherwise this only warns: the selector may be right, because healthy timelines need not have an object.
+ */
 async function requireMatch(session: Session, selector: string | undefined, clusters: readonly SafekeeperCluster[]) {
   if (selector === undefined || (await listTimelines(session, selector, () => true)).length > 0) return;
   const problem = `there is no timeline in namespace ${session.namespace} with the labels ${selector}`;
@@ -141,7 +159,10 @@ async function requireMatch(session: Session, selector: string | undefined, clus
   session.console.warn(`Warning: ${problem}.`);
 }
 
-/** Whether the annotation asks for something that the operator has yet to do, and that cannot be undone. */
+/**
+ * Whether the timeline's rescue annotation has a decision that the operator has not carried out yet, and that cannot be undone once it is
+ * carried out.
+ */
 export function hasOpenDecision({ metadata, status }: SafekeeperTimeline): boolean {
   const written = metadata.annotations?.[annotations.rescue];
   if (written === undefined || written === status?.lastHandledRescue || status?.rescue?.phase === 'Retired')
@@ -178,7 +199,10 @@ function isInTrouble(timeline: SafekeeperTimeline): boolean {
   );
 }
 
-/** Whether the timeline was last read while a safekeeper was away that has returned since, or that the operator restarts. */
+/**
+ * Returns a test for timelines whose status is about to change. That is so if the status shows a safekeeper as unreachable that responds
+ * again by now. It is also so if the rescue plan counts a safekeeper as absent whose pod the operator is only restarting.
+ */
 function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: SafekeeperTimeline) => boolean {
   const entries = new Map(clusters.map(({ metadata, status }) => [metadata.name, status?.safekeepers ?? []]));
   const restarted = new Map(clusters.map((cluster) => [cluster.metadata.name, restartedIn(cluster)]));
@@ -191,7 +215,11 @@ function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: Safekeep
     );
 }
 
-/** Timelines without a majority although all safekeepers respond or are `gone`. Of many, the cluster knows that before their objects do. */
+/**
+ * The number of timelines without a majority, according to the cluster's status. After a large loss, that status has the number before the
+ * SafekeeperTimelines are updated. Zero unless every safekeeper responds or is in `gone`, and zero if the cluster creates no
+ * SafekeeperTimelines.
+ */
 function lostCountOf({ spec, status }: SafekeeperCluster, gone: readonly number[]): number {
   const isAllUp = status?.safekeepers?.every(({ id, reachable }) => reachable || gone.includes(id)) === true;
   return isAllUp && spec.inventory?.timelines !== 'None' ? (status.timelines?.unavailable ?? 0) : 0;
@@ -209,7 +237,7 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
 /** For timelines that may be lost too, but whose objects the operator has not written or updated in time. */
 function noteOnUnplanned(session: Session, count: number): Note {
   return {
-    problem: `${countOf(count, 'more timeline')} may need a rescue, but the operator has not reported on ${count === 1 ? 'it' : 'them'} yet. Afterwards, check the status, and run rescue again if the status asks for it.`,
+    problem: `${countOf(count, 'more timeline')} may need a rescue, but the operator has not reported on ${count === 1 ? 'it' : 'them'} yet. When this command has ended, check the status, and run rescue again if the status asks for it.`,
     command: commandOf({ kind: 'Status' }, session),
   };
 }
@@ -218,11 +246,11 @@ function noteOnWait(session: Session, id: number, pod: string | undefined, dataD
   const name = nameSafekeepers([id]);
   if (pod === undefined || dataDirectory === undefined)
     return {
-      problem: `The log of restore says what ${name} waits for. If the wait cannot end, start the safekeeper with the command in that log.`,
+      problem: `The log of restore says what ${name} waits for. If that will never happen, start the safekeeper with the command in that log.`,
     };
   const words = ['touch', `${dataDirectory}/safekeeper-operator.start-now`];
   return {
-    problem: `The pod of ${name} waits in its restore container, whose log says what it waits for. If the wait cannot end, start the safekeeper with its disk as it is.`,
+    problem: `The pod of ${name} waits in its restore container, whose log says what it waits for. If that will never happen, start the safekeeper with its disk as it is.`,
     command: commandOf({ kind: 'Exec', pod, container: 'restore', words }, session),
   };
 }
@@ -238,7 +266,7 @@ function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster
     });
   for (const { id, pod } of waiting) {
     const { slot, dataDirectory } = protection?.identities.find((each) => each.id === id) ?? {};
-    // The status of an earlier operator names no pod that waits.
+    // Fall back on the pod's name in `status.protection`, because earlier releases did not name the pod in a waiting safekeeper's entry.
     notes.push(noteOnWait(session, id, pod ?? /^pod\/(.+)/.exec(slot ?? '')?.[1], dataDirectory));
   }
   const unshown = missing?.count ?? 0;

@@ -32,7 +32,7 @@ export interface Census {
    * SafekeeperTimeline object.
    */
   readonly isAnyRescuable: boolean;
-  /** Timelines that were given up. They are in no other count. */
+  /** The number of retired timelines. The other counts do not include them. */
   readonly retiredCount: number;
   readonly commitsWaitingCount: number;
   /** Deleted timelines of which a safekeeper still has a replica. */

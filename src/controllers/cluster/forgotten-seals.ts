@@ -40,7 +40,7 @@ export function findForgottenSeals({
   return { timelineIds: [...forgotten], pods, areAllThereIs: known.length === 0 && 2 * reporting.length > all.length };
 }
 
-/** Names the timelines and the pods, with a command for each pod. */
+/** The warning about seals of unknown timelines. It names the timelines and the pods, and gives a command that removes each pod's seals. */
 export function describeForgottenSeals(cluster: ClusterRuntime): Alarm | undefined {
   const seals = findForgottenSeals(cluster);
   if (seals === undefined) return undefined;

@@ -15,7 +15,7 @@ export function sharedWith(
   const all = [...timelines.values()].flatMap((record) => {
     const { name, verdict } = record;
     const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
-    // If the members are unknown, any safekeeper that has had the timeline may be one.
+    // If the timeline's members are unknown, assume that the safekeeper is a member unless the stored facts rule that out.
     const mayBeMember =
       verdict?.sets.length === 0 ? record.involves(id) : verdict?.sets.some((set) => set.includes(id));
     return witness === undefined || verdict?.isObsolete !== false || mayBeMember !== true

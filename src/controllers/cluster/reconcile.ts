@@ -68,8 +68,9 @@ export class ClusterReconciler {
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * For each cluster, the scan at which the operator last looked for replicas that a compute has created again. That scan can be older than
-   * the previous one, because a reconcile can fail after its scan but before it looks, for example on a conflict when it writes the status.
+   * For each cluster, the scan after which the operator last looked for replicas that a compute has created again. The next search compares
+   * with that scan. It is not always the previous scan, because a reconcile can fail between its scan and its search, for example on a
+   * conflict when it writes the status.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -239,7 +240,9 @@ export class ClusterReconciler {
     return cluster;
   }
 
-  /** Finds the safekeepers when the spec does not list them. If that fails it writes a status and returns false. */
+  /**
+   * Finds the safekeepers' pods. If `spec.discovery` cannot be used, the function reports that in the cluster's status and returns false.
+   */
   private async discover(object: SafekeeperCluster, cluster: ClusterRuntime, signal: AbortSignal): Promise<boolean> {
     const { client, clock, log } = this.options;
     const { source } = cluster.spec;

@@ -45,7 +45,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
   return cluster.finishScan(now);
 }
 
-/** Enqueues the timelines for which something has changed since `before`, possible losses first. */
+/** Enqueues the timelines for which something has changed since `before`. Timelines that may have lost a replica are enqueued first. */
 // oxlint-disable-next-line complexity
 export function dispatch(
   cluster: ClusterRuntime,

@@ -77,8 +77,8 @@ function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: 
 }
 
 /**
- * Whether all healthy timelines of this safekeeper have been read since `sinceMs`. Timelines that have not been read are scheduled to be
- * read first. Timelines with a problem are left out, because the operator reads them often anyway.
+ * Whether the operator has read the replicas of all this safekeeper's healthy timelines since `sinceMs`. Timelines that were not read since
+ * then are scheduled ahead of their turn. Timelines with a problem are left out, because the operator reads them often anyway.
  */
 function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, sinceMs: number): boolean {
   const older = [...timelines.values()].filter(

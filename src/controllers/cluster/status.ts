@@ -97,8 +97,8 @@ export function buildProblemStatus(
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
   // Keep the known safekeepers in the status. Their pods may be gone by the time a person has solved the problem, and no search would find
-  // them then. If the spec has changed, their addresses and states no longer hold, so they are stored without these in
-  // `internal.foundBefore`.
+  // the safekeepers then. If the spec has changed, the safekeepers' addresses and states may be wrong. In that case store only each
+  // safekeeper's id, pod, node and number of timelines, in `internal.foundBefore`.
   const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
   const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {
@@ -129,7 +129,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       // While a timeline has lost its quorum, a changed message alone causes a write, because the message says whether the command `rescue`
       // could begin.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
-      // Sorted, because the API server returns fields in another order.
+      // Sort the counts by name before comparing, because the API server returns fields in a different order than they were written in.
       Object.entries(timelines ?? {})
         .filter(([, count]) => count !== undefined)
         .toSorted(([a], [b]) => (a < b ? -1 : 1)),

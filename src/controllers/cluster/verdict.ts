@@ -212,7 +212,7 @@ function judgeRedundant(
   };
 }
 
-/** Remarks on a healthy cluster. */
+/** A warning for the message of a healthy cluster that has only one or two safekeepers. Empty for a larger cluster. */
 function notesOn(views: readonly SafekeeperView[]): string {
   const few = [
     ' With only one safekeeper, WAL is lost if its disk is lost.',

@@ -10,8 +10,8 @@ import { memoized } from './shared.ts';
 /** How a timeline counts in its cluster's totals, PodDisruptionBudget and metrics. */
 export interface Assessment {
   /**
-   * `Uncounted` means that the timeline does not count in any total: it is being deleted, is left over from a deletion,
-   * or is retired, or its object has a wrong id.
+   * `Uncounted` means that the timeline does not count in any total: it is being deleted, is left over from a deletion, or is retired, or
+   * no safekeeper has a timeline with the id that its SafekeeperTimeline names.
    */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
   /**

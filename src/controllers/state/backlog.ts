@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Reads that begin a recovery also count against `REFRESHES_PER_SECOND`. So while recoveries follow each other quickly, no waiting
-    // timeline is read just to keep its state current.
+    // Reads that begin a recovery are subtracted from the budget `REFRESHES_PER_SECOND`. So while recoveries start in quick succession, no
+    // waiting timeline is read just to keep its state current.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

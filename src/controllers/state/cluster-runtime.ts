@@ -220,7 +220,7 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether a replica that its safekeeper does not find is sealed:
+   * Whether a replica that its safekeeper reports as missing is sealed, and who will restore it:
    * - `Managed`: the replica is sealed, and the operator would restart the pod to restore the replica.
    * - `Unmanaged`: the replica is sealed, and a person has to act.
    * - undefined: the replica is not sealed.
@@ -260,8 +260,9 @@ export class ClusterRuntime {
   }
 
   /**
-   * Notes that a read has found a replica lost. If its safekeeper has restarted since the last scan, the whole disk is probably empty. A
-   * large cluster is then scanned at once, so that the grace periods of the other timelines begin now too.
+   * Called when a reconcile has found a lost replica. If the replica's safekeeper has restarted since the last scan, its whole disk is
+   * probably empty. A cluster with many timelines is then scanned at once, so that the grace periods of the other lost replicas begin now
+   * too.
    */
   noteLoss(id: SafekeeperId, { process }: Loss): void {
     const scanned = this.inventory.views.get(id)?.process;

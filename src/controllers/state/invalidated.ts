@@ -36,8 +36,8 @@ export function findInvalidated(
   const { changed, restarted } = compareScans(before, now);
   const unread: TimelineRecord[] = [];
   const stillContradicted: TimelineRecord[] = [];
-  // Look for missing timelines only in lists that are shorter than the table. Every listed timeline is in the table, so a list of the same
-  // size lacks none.
+  // Look for missing timelines only in safekeepers' lists that have fewer entries than `records`. Every listed timeline is in `records`, so
+  // a list of the same size lacks no timeline.
   const incomplete = reachable.filter(({ timelines }) => timelines?.size !== records.size);
   for (const record of records.values()) {
     const isUnlisted = (id: SafekeeperId) =>

@@ -20,8 +20,8 @@ import type { TimelineTable } from './table.ts';
 export interface PageStore {
   readonly namespace: string;
   /**
-   * Whether the ConfigMap with this cluster's recent ledger changes (its *journal*) also held those of another cluster, when that ConfigMap
-   * was last read or written.
+   * Whether another cluster also had data in the ConfigMap that holds this cluster's recent ledger changes (the *journal*), when that
+   * ConfigMap was last read or written.
    */
   readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
@@ -84,7 +84,7 @@ export class Ledger {
     return this.store.isJournalShared;
   }
 
-  /** Fills a new table with what earlier operator processes have stored. */
+  /** Reads the ledger that earlier operator processes have stored, and adds its entries to the new `TimelineTable`. */
   async load(signal: AbortSignal): Promise<void> {
     await this.compare((key, entry) => this.table.inherit(key, entry), signal);
     this.table.takeUnsaved();

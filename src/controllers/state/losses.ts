@@ -79,8 +79,8 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
 }
 
 /**
- * Converts a lost replica to the form in which the status stores it. `lostSince` is left out if the timeline's directory exists on the
- * safekeeper's disk but cannot be loaded.
+ * Converts a lost replica to the form in which the status stores it. An entry without `lostSince` means that the timeline's directory
+ * exists on the safekeeper's disk, but cannot be loaded.
  */
 export function lossEntry(
   id: SafekeeperId,
@@ -95,7 +95,10 @@ export function lossEntry(
   };
 }
 
-/** A key for comparing losses: if two keys are equal, so are the stored entries. */
+/**
+ * Combines a timeline's lost replicas into one string. If two timelines have the same string, their losses are stored identically in the
+ * status.
+ */
 export function lossesKey(losses: Losses): string {
   let key = '';
   for (const [id, { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }] of losses)

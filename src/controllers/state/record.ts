@@ -144,8 +144,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Whether the safekeeper has to do with the timeline: it is a member, once had a replica, or is a replaced member. True for every
-   * safekeeper while the members are unknown.
+   * Whether the safekeeper is a member of the timeline, once had a replica of it, or is a member that was replaced. True for every
+   * safekeeper while the timeline's members are unknown.
    */
   involves(id: SafekeeperId): boolean {
     const { members, holders, replaced } = this.currentMemberFacts;
@@ -202,8 +202,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Replaces the timeline's baseline by the one that a rescue has chosen. The remembered positions of the replicas, and which of them were
-   * hollow, are dropped.
+   * Replaces the timeline's baseline by the baseline that a rescue has chosen. The operator also forgets the replicas' WAL positions, and
+   * which replicas were hollow.
    */
   beginAnew(baseline: Baseline): void {
     this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });

@@ -30,7 +30,7 @@ export class RepairOutlooks {
     return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');
   }
 
-  /** Why the safekeeper would not come back from a restart. */
+  /** Why the safekeeper would not start again if its pod were deleted. Undefined if no such reason is known. */
   strandingOf(id: SafekeeperId): Blocker | undefined {
     return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'NextPodRefused'].includes(reason));
   }

@@ -6,7 +6,7 @@ import type { TimelineRecord } from './record.ts';
 import type { TimelineTable } from './table.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
 
-/** Whether a safekeeper is meant to be unreachable, because it was replaced. */
+/** Whether the safekeeper is unreachable, and that is expected because `spec.replace` names it as replaced. */
 export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, state }: SafekeeperView): boolean {
   return replace.has(id) && state.kind === 'Unreachable';
 }

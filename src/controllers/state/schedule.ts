@@ -68,7 +68,7 @@ const SCREENS_PER_ROUND = 12;
  * often because that is more work for a safekeeper.
  */
 export const FILE_INTERVALS = 6;
-/** The largest share of the time that a safekeeper spends on checks of files, mostly waiting for its disk. */
+/** The largest share of its time that a safekeeper spends on checks of WAL files. Such a check mostly waits for the disk. */
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
@@ -149,7 +149,7 @@ export class CheckSchedule {
     }
   }
 
-  /** Checks these timelines before their turn. */
+  /** Schedules a check of these timelines now, ahead of the periodic checks. */
   prioritize(records: Iterable<TimelineRecord>, what: 'statuses' | 'files' = 'statuses'): void {
     for (const record of records) this[what].prioritize(record);
     this.fill();

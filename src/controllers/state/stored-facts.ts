@@ -34,7 +34,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
-    // Look for a generation in the baseline too, because the entries of lost replicas have none.
+    // Look for a membership generation in the baseline too, because the status stores no generation for a lost replica.
     isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,

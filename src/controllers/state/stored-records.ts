@@ -99,8 +99,8 @@ export class StoredRecords {
   }
 
   /**
-   * Builds the status fields that store the timelines. If not all fit, those with a problem come first. `cluster` has
-   * the ids of all safekeepers.
+   * Builds the fields of the cluster's status that store the timelines' facts. If not all timelines fit, those with a problem are stored
+   * first. `cluster` has the ids of all safekeepers.
    */
   write(
     records: Iterable<TimelineRecord>,

@@ -26,7 +26,7 @@ import { factsOf, withWarnings } from './stored-facts.ts';
  * long as the SafekeeperCluster exists, even while the cluster's spec or credentials are unusable.
  */
 export class TimelineTable {
-  /** UID of the SafekeeperCluster: a later object may have the same name. */
+  /** The UID of the SafekeeperCluster. It tells this cluster from one that is created later under the same name. */
   readonly uid: string | undefined;
   readonly names = new TimelineNames();
   readonly stored: StoredRecords;
@@ -261,7 +261,7 @@ export class TimelineTable {
     record.showBy({ uid, name, isStored: facts !== undefined });
   }
 
-  /** Handles the deletion of the timeline's object. If no safekeeper has the timeline, the operator forgets it. */
+  /** Handles the deletion of the timeline's SafekeeperTimeline. If no safekeeper has a replica, the operator forgets the timeline. */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
     record.accept();
@@ -299,8 +299,8 @@ export class TimelineTable {
     // would distort the comparison.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
-    // Safekeepers that held timelines and have left the cluster. A newly listed timeline may have had one of them as a
-    // member.
+    // The safekeepers that once had timelines, and are no longer in the cluster. If this scan lists a timeline whose members are unknown,
+    // any of these safekeepers may have been a member.
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
       const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;

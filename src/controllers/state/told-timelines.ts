@@ -8,12 +8,12 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines to list in the roster, the pod annotation that instructs `restore`. The ledger has all timelines, so in a large cluster the
- * roster lists only the urgent ones: first those for which a person has accepted a loss, then those that a restart is to
- * repair, then others that lack a replica, then deleted ones. The ledger can be a minute older than the roster.
+ * The timelines to list in the roster, the pod annotation that instructs `restore`. In a large cluster not all timelines fit, and `restore`
+ * finds the rest in the ledger. The ledger can be a minute older than the roster, so the roster lists the urgent timelines: first those for
+ * which a person has accepted a loss, then those that a restart is to repair, then others that lack a replica, then deleted ones.
  *
- * `kept` is the previous result. Its WAL positions are reused for up to an hour if the timeline's WAL has only grown since. Otherwise every
- * commit would cause a write to the cluster's status and to all pods.
+ * `kept` is this function's previous result. A timeline's WAL positions from `kept` are reused for up to an hour, if its WAL has only grown
+ * since. Otherwise every commit would cause a write to the cluster's status and to all pods.
  */
 export function toldTimelines(
   table: TimelineTable,

@@ -49,9 +49,7 @@ export class Tracking {
   /** Monotonic time in ms at which the operator last finished reading the timeline's replicas. */
   readUntilMs = 0;
   readonly disks: KnownDisks;
-  /**
-   * The safekeepers' handles at the last reconcile. They are kept to notice when a safekeeper has got a new address.
-   */
+  /** The safekeepers' clients and addresses at the last reconcile. They are kept to notice when a safekeeper gets a new address. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
   /** Monotonic time in ms at which offloaded WAL is read again, after the first read has failed. */
   rereadsOffloadedAtMs: number | undefined;
@@ -127,7 +125,9 @@ export class Tracking {
     this.fencedTerm = fence.term;
   }
 
-  /** Ends the running task. `entry` is undefined if it should not appear in the history. */
+  /**
+   * Notes that the running recovery has ended. `entry` describes it for `status.history`, and is undefined if it should not appear there.
+   */
   endTask(entry?: HistoryEntry): void {
     this.task = undefined;
     if (entry !== undefined) this.ended = [entry, ...this.ended].slice(0, bounds.historyCountMax);
@@ -170,8 +170,8 @@ export class Tracking {
   }
 
   /**
-   * Notices safekeepers with a new address, and treats them as new ones: what was observed at the old address is
-   * forgotten, and a pull that relies on the old address is cancelled.
+   * Checks whether a safekeeper's address has changed. If so, the operator forgets what it observed at the old address, and cancels a
+   * running pull that relies on the old address.
    */
   follow(safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>): void {
     const before = this.safekeepers ?? safekeepers;

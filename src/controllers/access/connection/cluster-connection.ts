@@ -24,7 +24,7 @@ export type ConnectionSettings = CredentialSettings & {
   readonly recovery: Pick<ClusterSpec['recovery'], 'maxPerRecipient'>;
 };
 
-/** Whether a cluster has credentials that may be used now. */
+/** The result of reading a cluster's credentials: they are current, outdated, or unusable. */
 export type Readiness =
   | { readonly kind: 'Ready'; readonly credentials: Credentials; readonly problem: undefined }
   /** The referenced Secrets or ConfigMaps are unusable now. Their last usable content stays in use. */

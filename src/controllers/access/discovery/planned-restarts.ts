@@ -13,8 +13,8 @@ interface Planned {
 }
 
 /**
- * Tracks the last planned restart of a safekeeper. A restart is planned if the pod was evicted, or was deleted under the operator's lock
- * for stopping pods (the *turn*).
+ * Tracks the last planned restart of a safekeeper. A restart is planned if the pod was evicted, or if the operator or the command `repair`
+ * deleted the pod while holding the lock that lets only one pod stop at a time.
  */
 export class PlannedRestarts {
   private last: Planned | undefined;

@@ -64,10 +64,12 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/** Describes the latest search in which the pods outnumbered the known safekeepers. */
+/**
+ * What the operator remembers about the latest search that found more pods than known safekeepers, so that a safekeeper's id was missing.
+ */
 interface Shortfall {
   readonly podCount: number;
-  /** Names of the pods that have never responded. */
+  /** Names of the pods that have never reported a safekeeper id. */
   readonly strangers: readonly string[];
   /** Monotonic time of that search. */
   readonly atMs: number;

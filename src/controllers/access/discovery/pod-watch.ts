@@ -101,8 +101,7 @@ export class PodWatch {
   }
 
   /**
-   * Lists the cluster's pods. While the cluster is healthy, a list is reused until the watch reports a change, for a
-   * minute at most.
+   * Lists the cluster's pods. While the cluster is healthy, the last list is reused for up to a minute, unless the watch reports a change.
    */
   lister(client: PodLister, status: SafekeeperClusterStatus | undefined): PodLister {
     const isAtRest = status?.state === 'AllReplicasPresent' && status.maintenance?.allowed === true;
@@ -118,7 +117,8 @@ export class PodWatch {
 
   /**
    * Notices the start of a planned restart: the operator has deleted the pod, or a node drain has evicted it. An eviction by the kubelet or
-   * the node controller does not count as planned. It is recognized by a different reason in the pod's condition `DisruptionTarget`.
+   * the node controller does not count as planned. The reason in the pod's condition `DisruptionTarget` tells the two kinds of eviction
+   * apart.
    */
   private followRestart(change: Change<Pod>, clock: Runtime['clock']): void {
     const { object: pod } = change;

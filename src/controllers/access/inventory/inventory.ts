@@ -43,7 +43,10 @@ export interface SafekeeperView {
   readonly foundAtMs?: number | undefined;
 }
 
-/** Why the safekeeper's last scan has timed out, if it has. A reconcile sends it no request, because that would take as long. */
+/**
+ * The error with which the last scan of the safekeeper timed out, if it did. Reconciles send no requests to such a safekeeper, because
+ * those requests would time out too.
+ */
 export function timeoutOf({ views }: Inventory, id: SafekeeperId): string | undefined {
   const state = views.get(id)?.state;
   return state?.kind === 'Unreachable' && state.hasTimedOut ? state.problem : undefined;
@@ -133,7 +136,7 @@ async function scanSafekeeper(
     const [process = earlier.process, timelines, peer] = await Promise.all([
       readProcess(safekeeper, signal),
       listTimelines(client, known?.timelines, context, signal),
-      // Check the id at `peerUrl` too. If that led to another safekeeper, a pull would copy the wrong replica.
+      // Check the id at `peerUrl` too. If `peerUrl` led to another safekeeper, a pull from that address would copy the wrong replica.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
     if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} responds with id ${peer.id}`);
@@ -202,7 +205,7 @@ const RETURN_EXPECTED_MS = 2 * 60_000;
 /** How often an unreachable safekeeper is scanned. Timelines may be waiting for the safekeeper, and only a scan notices that it is back. */
 const UNREACHABLE_RECHECK_MS = 10_000;
 
-/** Milliseconds until the next scan for safekeepers that are unreachable; infinite when all respond. */
+/** The delay in ms before an extra scan that checks whether unreachable safekeepers are back. Infinite if no extra scan is needed. */
 export function recheckMs(views: Iterable<Pick<SafekeeperView, 'state' | 'lastSeenMs'>>, wallTimeMs: number): number {
   const delays = [...views].map(({ state, lastSeenMs = 0 }) => {
     if (state.kind !== 'Unreachable') return Number.POSITIVE_INFINITY;

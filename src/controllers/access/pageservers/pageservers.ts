@@ -20,10 +20,7 @@ export interface PageserversOptions
   readonly namespace: string;
 }
 
-/**
- * The pageservers of a cluster, as its spec names them. They are read in the background from construction until this
- * object is disposed.
- */
+/** The pageservers that a cluster's spec names. Their positions are fetched in the background until this object is disposed. */
 export class Pageservers implements Disposable {
   readonly directory: ShardDirectory;
   readonly positions: Positions;

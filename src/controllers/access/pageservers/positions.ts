@@ -18,7 +18,7 @@ export interface PositionsOptions {
   readonly offeredLsn?: (key: string) => Lsn | undefined;
   /** Whether the previous operator process reported that a pageserver had stopped reading WAL. */
   readonly wasStuck?: boolean;
-  /** Called when a tenant was read for the first time. */
+  /** Called when the pageservers' positions in a tenant's timelines have been fetched for the first time. */
   readonly onFound: (tenant: TenantId) => void;
   readonly clock: Clock;
   readonly closed: AbortSignal;
@@ -193,7 +193,7 @@ export class Positions {
 
   noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
     const known = this.knownAt(timeline, lsn);
-    // The check says nothing about a shard that is further ahead.
+    // Do not mark the timeline as checked if one of the tenant's shards is beyond `lsn`. The replicas' WAL was checked only at `lsn`.
     if (known?.highestLsn === lsn) known.fit ??= 'Checked';
   }
 
@@ -280,7 +280,8 @@ export class Positions {
     const { directory, closed } = this.options;
     const readNow = async () => {
       const last = this.tenants.get(tenantId);
-      // List the pageservers' shards again, because the tenant may have moved. That waits for a dead pageserver, so it takes no permit.
+      // List the pageservers' shards again, because the tenant may have moved. Do so before acquiring the semaphore that limits concurrent
+      // reads, because the listing may wait long for a dead pageserver.
       if (last === undefined || last.problem !== undefined) await directory.refresh(closed);
       using _permit = await this.permits.acquire(closed);
       await this.readTenant(tenantId);
@@ -306,7 +307,8 @@ export class Positions {
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
     if (typeof found === 'string') {
-      // Date the failure from the end of the request, not from its start. Otherwise a timeout would be out of date as soon as it is stored.
+      // Store the time at which the request ended, not the time at which it began. Otherwise, after a timeout, the stored failure would
+      // already look old, and the pageserver would be asked again at once.
       const failed = {
         readAtMs: clock.monotonicMs(),
         timelines: before?.timelines ?? new Map(),
@@ -361,7 +363,8 @@ function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn
 
 function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known['fit'] {
   if (typeof last !== 'object' || last.fit === 'Outdated') return undefined;
-  // The lowest position also rises when one shard overtakes another that is stuck.
+  // A rise of the lowest position does not prove that every shard has read WAL. The lowest position also rises if the slowest shard
+  // overtakes a shard that is stuck.
   const mayBeOvertaken = lowestLsn <= last.highestLsn && lowestLsn < highestLsn;
   if (lowestLsn > last.lowestLsn && !mayBeOvertaken) return 'Advanced';
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;

@@ -8,8 +8,9 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
-   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept for its attachment generation: if
-   * another pageserver lists the same shard with a lower generation, that pageserver's copy is still recognized as outdated.
+   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept for its `generation`, a number that
+   * Neon increases whenever it assigns the shard to a pageserver. If another pageserver lists the same shard with a lower generation, the
+   * operator can then still tell that this other pageserver's copy is outdated.
    */
   readonly isGone: boolean;
   /**
@@ -79,8 +80,8 @@ export class ShardDirectory {
 
   /**
    * Forgets the shards that no pageserver lists any more, except the shards of the `wanted` tenants. Forgetting matters when a deleted
-   * tenant is created again. The new shards then start at attachment generation 1, and would look outdated beside the remembered old
-   * shards.
+   * tenant is created again. Neon then counts the generations of the tenant's shards from 1 again, so the new shards would look older than
+   * the remembered ones.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {
@@ -94,7 +95,8 @@ export class ShardDirectory {
   shardsOf(tenant: TenantId): readonly PlacedShard[] {
     const newest = new Map<number, PlacedShard>();
     const all = this.last.tenants.get(tenant) ?? [];
-    // Use only the shards of the highest shard count. During a split, both a shard and its children are listed.
+    // While a tenant is being split into more shards, the pageservers list both the old and the new shards. Use only the new shards, which
+    // have the higher shard count.
     const count = Math.max(...all.map((shard) => shard.count));
     for (const shard of all)
       if (shard.count === count && shard.generation >= (newest.get(shard.number)?.generation ?? 0))
@@ -102,7 +104,7 @@ export class ShardDirectory {
     const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
     const gone = shards.find(({ isGone }) => isGone);
-    const newer = `the current attachment of the timeline's tenant. The tenant was last seen on ${gone?.client.url}, with attachment generation ${gone?.generation}. If the tenant was deleted and created again, restart the operator`;
+    const newer = `the newest copy of the timeline's tenant. That copy (tenant generation ${gone?.generation}) was last seen on ${gone?.client.url}. If the tenant was deleted and created again, restart the operator`;
     const inactive = gone === undefined ? "the timeline's tenant in the state Active" : newer;
     const what = this.lacks(tenant)
       ? 'its tenant'

@@ -111,8 +111,8 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver forget WAL records that change no data and are not uploaded. The function does so by attaching the tenant again,
-   * which takes all the tenant's timelines back to their last upload. The tenant is not attached again if a timeline would lose data that
+   * Makes the pageserver forget WAL records that change no data and are not uploaded. The function does so by having the pageserver load
+   * the tenant again, which takes all the tenant's timelines back to their last upload. Nothing is done if a timeline would lose data that
    * way. A timeline for which `hasQuorum` returns true loses nothing, because the pageserver reads its WAL from the safekeepers again.
    */
   async dropEmptyRecords(
@@ -190,7 +190,7 @@ export class Uploads {
   }
 
   /**
-   * Sends a request once for several callers. Those that call while it runs, or right after it, get the same result.
+   * Sends a request once for several callers. Callers that ask while the request runs, or right after it has ended, get the same result.
    */
   private async shared<Value>(key: string, request: () => Promise<Value>): Promise<Value> {
     const { clock } = this.options;
