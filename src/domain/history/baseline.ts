@@ -23,8 +23,8 @@ import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
   /**
-   * Every member has known that the WAL up to this LSN is committed. A member may forget its latest commit position in a restart, but that
-   * does not lower this value. 0 until the operator has seen the timeline on all members.
+   * Every member has at some time reported a commit position at or after this LSN. A member may forget its latest commit position in a
+   * restart, but that does not lower this value. 0 until the operator has seen the timeline on all members.
    */
   readonly commitLsn: Lsn;
   /**
@@ -37,8 +37,8 @@ export interface Baseline extends History {
   /** The id of the last rescue. That rescue chose this history. */
   readonly rescue?: string | undefined;
   /**
-   * Set if Neon has switched to this history by itself, without a rescue: how many bytes of committed WAL of the previous history were lost
-   * in the switch. Cleared when a person accepts that loss.
+   * Set if Neon has switched to this history by itself, without a rescue. The value is the number of bytes of the previous history's
+   * committed WAL that were lost in the switch. Cleared when a person accepts that loss.
    */
   readonly replacedBytes?: bigint | undefined;
   /**
@@ -53,8 +53,8 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * Set when a person chooses between two histories in a rescue: the LSN at which the two diverged. Only the latest choice is stored. It
-   * gives up every other history that diverges at or before this LSN.
+   * Set when a person chooses between two histories in a rescue: the LSN at which the two diverged. Only the latest choice is stored. Every
+   * other history that diverges at or before this LSN counts as given up.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
@@ -108,14 +108,14 @@ export function hasTwoHistories(
   return (baseline?.conflict ?? baseline?.joinedLsn) !== undefined;
 }
 
-/** Makes a baseline from one log alone, without any earlier knowledge of the timeline. */
+/** Makes a baseline from the WAL of one replica (`log`) alone, without any earlier knowledge of the timeline. */
 export function baselineFrom(log: Log, readAtMs: number): Baseline {
   return { ...historyOf(log), commitLsn: INVALID_LSN, generation: INVALID_GENERATION, readAtMs };
 }
 
 /**
- * Resets `commitLsn`, the LSN that all members had committed, if the operator has seen only one or two members (`seen`), and a further
- * safekeeper turns up in `now`.
+ * Resets `commitLsn`, the commit position that all members had reached, if the operator has seen the timeline on only one or two
+ * safekeepers (`seen`), and the current list, `now`, has a further one.
  *
  * Say that the operator was installed while the pod of safekeeper 3 did not exist. It then took safekeepers 1 and 2 for all members, and
  * stored their commit position. When safekeeper 3 turns up, its replica may end before that position although it merely lags, and has lost
@@ -132,9 +132,9 @@ export function withFurtherMembers(
 }
 
 /**
- * Returns the baseline of the history that the pageserver follows. Neon may have abandoned the stored history: a
- * compute has begun the timeline again on empty replicas, or the pageserver has read WAL that contradicts the baseline.
- * Neither can be undone, so the baseline has to follow.
+ * Returns the baseline of the history whose WAL the pageserver is reading. Neon may have abandoned the stored history: a compute has begun
+ * the timeline again on empty replicas, or the pageserver has read WAL that contradicts the baseline. Neither can be undone, so the
+ * baseline then has to switch to the new history.
  */
 export function followPageserver(
   known: Baseline | undefined,
@@ -149,9 +149,9 @@ export function followPageserver(
     log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  // A log that begins after the baseline's start usually means that a compute has begun the timeline again, so the baseline follows that
-  // log. But ignore the log if the pageserver is known to have different WAL: a crash may have taken the pageserver back to the history
-  // from before the new beginning.
+  // A log that begins after the baseline's start usually means that a compute has begun the timeline again, so the baseline switches to
+  // that log's history. But ignore the log if the pageserver is known to have different WAL: a crash may have taken the pageserver back to
+  // the history from before the new beginning.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
@@ -181,9 +181,9 @@ export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline,
 }
 
 /**
- * Whether `log` contradicts the baseline but can be ignored, because the pageserver follows the baseline. The proof is another replica that
- * agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log` diverges, because
- * both histories have the commits before that LSN.
+ * Whether `log` contradicts the baseline but can be ignored, because the pageserver is reading the baseline's history. The proof is another
+ * replica that agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log`
+ * diverges, because both histories have the commits before that LSN.
  *
  * `log` may contain the pageserver's last commit too, if a compute was elected again on an old disk and has sent its WAL a second time. The
  * compute can go on only in the later of its two terms. So `log` is then ignored only if its last term is not later than the other
@@ -247,7 +247,7 @@ export function extendByCompute(
   return relate(known, log).kind === 'Extension' ? { ...known, ...historyOf(log), startLsn: known.startLsn } : known;
 }
 
-/** The baseline after a person has accepted that the timeline goes on from this log. */
+/** The new baseline after a person has accepted that the timeline goes on from `log`, the WAL of one replica. */
 export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: number): Baseline {
   const next = { ...baselineFrom(log, wallTimeMs), decidedLsn: log.flushLsn };
   if (known === undefined) return next;

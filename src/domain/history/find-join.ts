@@ -33,8 +33,9 @@ export async function searchJoin(
     const join = await findJoin(probe, forkLsn, lowestLsn);
     if (join.kind === 'Unknown') result = join;
     if (join.kind !== 'Joined') continue;
-    // With several shards, only the WAL up to the fork counts as sound. The commits that were found are those of the first shard, because
-    // no other shard reports commits. Another shard may have switched to the new history earlier, even at the fork itself.
+    // With several shards, report the fork as the LSN of the join, because only the WAL up to the fork is known to be unmixed. The search
+    // has seen only the commits of the first shard, because no other shard reports commits. Another shard may have switched to the new
+    // history earlier, even at the fork itself.
     if (isSharded === true || join.lsn === forkLsn) return { kind: 'Joined', forkLsn, lsn: forkLsn };
     return { kind: 'Joined', forkLsn, lsn: await findLastOldCommit(probe, join.lsn, lowestLsn) };
   }

@@ -51,8 +51,8 @@ export interface Relation {
 }
 
 /**
- * A compute begins a timeline after the header of a WAL page, whereas the pageserver's position is before that header.
- * So two LSNs for the same start may differ by this much.
+ * A compute begins a timeline after the header of a WAL page, whereas the pageserver's position is before that header. So the compute's and
+ * the pageserver's LSN for the start of a timeline may differ by up to this many bytes.
  */
 export const PAGE_HEADER_BYTES_MAX = 40n;
 /**
@@ -62,8 +62,7 @@ export const PAGE_HEADER_BYTES_MAX = 40n;
 export const TERMS_MAX = 4;
 
 /**
- * Whether a log is a prefix of the history, extends it, or is another history. This function is the only place that
- * decides it.
+ * Whether a log is a prefix of the history, extends it, or is another history. All other code relies on this function for that decision.
  */
 export function relate(history: History, log: Log): Relation {
   const { flushLsn, commitLsn, lastLogTerm } = log;
@@ -130,14 +129,15 @@ export function forkBetween(own: Log, other: Log): Fork | undefined {
 }
 
 /**
- * How far the log can be trusted: to its end if it extends the history, otherwise to the last position that both share.
+ * The LSN up to which the log can be trusted. If the log contains the whole history, that is the log's end. Otherwise it is the last LSN up
+ * to which the log and the history have the same WAL.
  */
 export function soundEnd(history: History | undefined, log: Log): Lsn {
   const relation = history === undefined ? undefined : relate(history, log);
   return relation === undefined || relation.kind === 'Extension' ? log.flushLsn : relation.sharedLsn;
 }
 
-/** The history of the part of a log that its replica knows to be committed. */
+/** Makes a `History` from a log. Only the WAL that the log's replica knows to be committed is included. */
 export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
@@ -153,9 +153,9 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
 }
 
 /**
- * Picks the log that the pageserver follows, from logs that may contradict each other. That is the log whose WAL begins at the highest LSN,
- * because a timeline that is begun again starts at a higher LSN than before. Among logs with the same beginning, the later last term wins,
- * and then the longer WAL.
+ * From logs that may contradict each other, picks the log whose history the pageserver is assumed to read. That is the log whose WAL begins
+ * at the highest LSN, because a timeline that is begun again starts at a higher LSN than before. Among logs with the same beginning, the
+ * later last term wins, and then the longer WAL.
  */
 export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefined {
   const order = (a: Each, b: Each) =>

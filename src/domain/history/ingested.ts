@@ -21,8 +21,8 @@ export interface Ingested {
    */
   readonly shortfall?: Shortfall | undefined;
   /**
-   * Set to a shard's position if that position lies in the middle of a WAL record on the replicas that have the baseline's history. The
-   * shard must then have another history.
+   * Set to a shard's position if, on the replicas with the baseline's history, that LSN lies in the middle of a WAL record. A shard's
+   * position is always at a record boundary, so the shard must then have another history.
    */
   readonly withinRecordLsn?: Lsn | undefined;
 }
@@ -48,9 +48,9 @@ export interface BranchPoint {
 
 /**
  * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
- * pageserver now follows the log's history. Usually its earlier WAL has that history too, because a pageserver can continue only in a log
- * that has a record beginning exactly at the pageserver's position. Another history can have such a record by chance, and joined.ts deals
- * with that case.
+ * pageserver is now reading the log's history. Usually the WAL that the pageserver read earlier belongs to that history too, because a
+ * pageserver can continue only in a log that has a record beginning exactly at the pageserver's position. Another history can have such a
+ * record by chance, and joined.ts deals with that case.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

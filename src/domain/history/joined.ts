@@ -31,12 +31,17 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
   return [...new Set(readable)].sort((one, other) => Number(one - other));
 }
 
-/** The forks that the baseline still shows after it has switched to the log's history. A history always diverges where a term begins. */
+/**
+ * The LSNs at which the log may diverge from an old history, as far as the baseline still shows them after it has switched to the log's
+ * history. Two histories always diverge at the start of a term, so the LSNs are looked up in the log's term history.
+ */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
-  // The stored span begins too early if the lost commits lay after the baseline's end.
+  // If the lost commits lay after the baseline's end, `replacedSpan` begins before the LSN at which the histories diverge. So take the
+  // start of the log's first term that begins at or after `replacedLsn`.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
-  // `joinedLsn` is either the fork itself, or the end of an old commit that lies within a later term of the log.
+  // `joinedLsn` is either the LSN at which the histories diverge, or the end of a later commit of the old history. To cover the second
+  // case, also take the start of the log's last term before `joinedLsn`.
   const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
   return [electedLsn ?? replacedLsn, beforeJoinLsn, joinedLsn];
 }

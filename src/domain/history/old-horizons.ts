@@ -44,8 +44,8 @@ export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaSt
 }
 
 /**
- * Distrusts `peer_horizon_lsn` again if a disk returns with WAL that a rescue gave up. The safekeeper with that disk passes its outdated
- * `peer_horizon_lsn` on to the other safekeepers.
+ * Notes in the baseline that `peer_horizon_lsn` cannot be trusted, if a disk has returned with WAL that a rescue gave up. The reason is
+ * that the safekeeper with that disk passes its outdated `peer_horizon_lsn` on to the other safekeepers.
  */
 export function withOldHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   if (baseline.oldHorizonLsn !== INVALID_LSN) return baseline;

@@ -23,7 +23,8 @@ export interface Remembered {
    */
   readonly isRescued: boolean;
   /**
-   * A range of lost WAL that a compute may be sending again. It is hashed too, to see whether the same bytes come back.
+   * A range of lost WAL that a compute may be sending again. This range is hashed too, to check that the compute sends the same bytes that
+   * were lost.
    */
   readonly awaited?: WalWindow | undefined;
 }
@@ -105,8 +106,8 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // A new replica that ends where the baseline does, such as the copy of an idle timeline, is hashed only if the
-  // baseline has a fingerprint to compare with.
+  // A new replica may end exactly at the baseline's end, as the copy of an idle timeline does. Such a replica counts as changed, and so is
+  // hashed, only if the baseline has a fingerprint to compare it with.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;

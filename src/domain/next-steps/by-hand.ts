@@ -16,7 +16,10 @@ interface Causes {
     readonly members: Ids | undefined;
     readonly origin: keyof typeof NOTES_ON_ORIGIN | undefined;
   };
-  /** A damaged replica cannot be repaired yet, because too few other members are intact and reachable. Commits may need it meanwhile. */
+  /**
+   * A damaged replica cannot be repaired yet, because too few other members are intact and reachable. Meanwhile the compute may need the
+   * damaged replica for a majority.
+   */
   RepairLacksWitnesses: { readonly id: SafekeeperId };
   CopyNotLoaded: { readonly id: SafekeeperId };
   Sealed: { readonly id: SafekeeperId };
@@ -33,11 +36,11 @@ interface Causes {
     readonly target: Ids;
     readonly finished: { readonly generation: number; readonly holder: SafekeeperId } | undefined;
   };
-  /** The storage controller names other members than the user did, in the field or flag `declaredIn`. */
+  /** The storage controller's list of members differs from the user's list. `declaredIn` is the field or flag that has the user's list. */
   MembersDiffer: { readonly declaredIn: string; readonly members: Ids };
-  /** The storage controller has other members than the timeline's configuration. */
+  /** The storage controller's list of members differs from the list in the safekeepers' membership configuration. */
   ConfigurationDiffers: object;
-  /** A safekeeper that is not in `spec.members` has later WAL than all safekeepers that are. */
+  /** A safekeeper that is not in `spec.members` has later WAL than every safekeeper in that list. */
   OutsiderAhead: { readonly id: SafekeeperId };
   DeletedAtController: object;
   PartlyDeleted: { readonly left: Ids };
@@ -92,7 +95,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     };
   },
   RepairLacksWitnesses: ({ id }) => ({
-    text: `Keep safekeeper ${id} running. Its repair has to wait for the unreachable members`,
+    text: `Keep safekeeper ${id} running. The repair of its replica has to wait for the unreachable members`,
   }),
   CopyNotLoaded: ({ id }) => ({ text: `Restart safekeeper ${id}` }),
   Sealed: ({ id }) => ({ text: `Restart safekeeper ${id} with restore` }),
@@ -168,14 +171,14 @@ export function insteadOf(cause: HandCause): Alternative | undefined {
   return {
     onlyIf: `no compute uses safekeeper ${cause.id}, and no pageserver has read the WAL that only this safekeeper has`,
     price: `commits that only safekeeper ${cause.id} has are lost`,
-    text: `Delete that replica by sending this to safekeeper ${cause.id}`,
+    text: `Delete that replica by sending this request to safekeeper ${cause.id}`,
     action: DELETE_REPLICA,
   };
 }
 
 function finishChange(target: Ids): Advice {
   return {
-    text: `${FINISH}. Send this to the storage controller until it returns 200`,
+    text: `${FINISH}. Send this request to the storage controller until it returns 200`,
     action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${target.join(', ')}]}` },
   };
 }

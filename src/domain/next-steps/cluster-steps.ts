@@ -42,7 +42,7 @@ interface Causes {
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
   Unlisted: { readonly id: number };
   PodUnknown: Quote;
-  /** A replaced safekeeper still has a pod, which waits in `restore` for ever. */
+  /** A safekeeper that `spec.replace` has replaced still has a pod. The pod's init container `restore` waits for ever. */
   ReplacedSafekeeperStarts: { readonly id: number };
   PlannedRestart: object;
   /** New pods are starting, or `restore` is at work in them, and that has not taken too long yet. */
@@ -79,7 +79,7 @@ interface Causes {
   /** `selector` is absent if only one timeline waits for approval. */
   ApprovalNeeded: { readonly who: string; readonly selector: string | undefined };
   TimelineBlocked: Quote;
-  /** The timelines need nothing but the return of a safekeeper. */
+  /** The affected timelines only have to wait until a missing safekeeper is back. */
   MemberAwaited: Quote;
   BlockedNotShown: { readonly count: number };
   NoObjects: object;

@@ -35,7 +35,7 @@ export function stepOfLateRescue({ doing, lacksMember, obstacle, deadlock, pod, 
   if (lacksMember) return { text: `${doing}. That safekeeper is no longer in the cluster. Add it again` };
   if (obstacle === undefined && failure !== undefined) {
     const reported = `The pod's restore container reports ${failure.reason}: ${sentence(failure.message)}`;
-    return { text: `${doing}. Restarting its pod has not helped so far. ${reported} Remove that cause` };
+    return { text: `${doing}. Restarting its pod has not helped so far. ${reported} Correct that problem` };
   }
   if (obstacle === undefined && pod !== undefined)
     return {
@@ -67,7 +67,7 @@ export function giveUpRescue(resort: LastResort): Alternative {
     ...terms,
     text:
       'The last resort is a new branch from what the pageserver has, but spec.pageservers does not say where the pageserver is. ' +
-      `${hasController ? '' : "Put the pageserver's host in place of PAGESERVER. "}After this command the status shows how to create the branch`,
+      `${hasController ? '' : "Put the pageserver's host in place of PAGESERVER. "}Once you have run this command, the status shows how to create the branch`,
     action: namePageserver(hasController),
   };
 }

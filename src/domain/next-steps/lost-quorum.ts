@@ -24,7 +24,7 @@ export const RESCUE_TERMS = {
 } as const;
 
 export const TWO_HISTORIES_TERMS = {
-  onlyIf: 'you agree with that plan',
+  onlyIf: "you agree with the rescue's plan",
   price: 'the commits of the other history are lost',
 } as const;
 

@@ -10,7 +10,7 @@ export interface NewBranch {
   readonly doubt?: ShardDoubt | undefined;
 }
 
-/** Whole sentences, without the last full stop. */
+/** The advice to go on in a new branch, as whole sentences without the last full stop. */
 export function adviseNewBranch({ doubt }: NewBranch): string {
   const step = 'If a compute still runs, dump its data. Then go on in a new branch, which retires this timeline';
   return doubt === undefined ? step : `${step}. ${explainDoubt(doubt)}`;
@@ -21,7 +21,7 @@ function explainDoubt(doubt: ShardDoubt): string {
   if (doubt.kind === 'Unproven')
     return (
       'The branch has to begin at an LSN up to which all shards have read the same WAL, and the operator knows no such LSN. ' +
-      `If no compute has started since the first loss, put ${laterLsn} in place of LSN. Otherwise choose one as docs/runbooks/lost-timelines.md#where-a-new-branch-begins describes`
+      `If no compute has started since the first loss, put ${laterLsn} in place of LSN. Otherwise choose an LSN as docs/runbooks/lost-timelines.md#where-a-new-branch-begins describes`
     );
   return `The branch leaves out the commits after ${formatLsn(doubt.lsn)}, because a compute may have started on outdated replicas, and only some shards may have read its WAL. Only if no compute has started since the loss, change ancestor_start_lsn to ${laterLsn} to keep more commits`;
 }

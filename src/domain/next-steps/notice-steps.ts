@@ -25,5 +25,5 @@ export function liftLeftoverSeals(lifts: readonly Action[]): Advice[] {
     'If you still need these timelines, keep the seals and see docs/runbooks/lost-timelines.md#if-you-need-the-timeline-after-all. Only if their commits are no longer wanted, lift the seals';
   return lifts.length === 0
     ? [{ text: `${lift}: remove their directories`, note: 'This condition then stays until the pods restart.' }]
-    : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Do the same in the next pod', action }));
+    : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Lift the seals in the next pod too', action }));
 }

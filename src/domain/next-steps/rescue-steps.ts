@@ -55,7 +55,10 @@ interface Causes {
   BranchPointLost: object;
   /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
   FenceForbidden: { readonly id: SafekeeperId };
-  /** A seal has to be lifted. If a compute that waits for the timeline must be stopped first, `waitingCompute` is the timeline's id. */
+  /**
+   * A person has to remove the seal on safekeeper `id`. If a compute that waits for the timeline must be stopped first, `waitingCompute` is
+   * the timeline's id.
+   */
   SealInTheWay: {
     readonly id: SafekeeperId;
     readonly lift: Action;
@@ -114,7 +117,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   TooFewSafekeepers: ({ replacedMajority }) => {
     const { text, note } =
       replacedMajority === undefined
-        ? { text: 'Start the stopped ones, on empty disks if their own are lost', note: undefined }
+        ? { text: 'Start the stopped safekeepers, on empty disks if their disks are lost', note: undefined }
         : undoReplacements(replacedMajority);
     return {
       problem: `Fewer than a majority of the timeline's safekeepers are running. ${text}.${note === undefined ? '' : ` ${note}`}`,
@@ -149,7 +152,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       cause,
     ),
   ComputeOnDamaged: ({ timelineId }) => ({
-    problem: `A compute writes to a damaged replica, so the pageserver cannot get to the end of the WAL. ${stopCompute(timelineId)}If the pageserver then reads all commits, a rescue keeps the timeline.`,
+    problem: `A compute writes to a damaged replica, so the pageserver cannot get to the end of the WAL. ${stopCompute(timelineId)}If the pageserver then reads all commits, the timeline can be rescued without a new branch.`,
   }),
   ShardsDiffer: (cause) =>
     goOnInBranch(
@@ -169,7 +172,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
         problem: `${why} The rescue has to write a new record, which would crash the connected compute. ${stopCompute(timelineId)}The rescue then goes on.`,
       };
     return goOnInBranch(
-      `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Only if you cannot allow that, give the timeline up.`,
+      `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Give the timeline up only if you cannot open that port to the operator.`,
       cause,
     );
   },
@@ -201,8 +204,9 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
   SealInTheWay: ({ id, lift, waitingCompute, pods }) => {
-    // Once the seal is lifted, a waiting compute creates an empty replica. On an old Neon, removing that replica would take a restart of the
-    // pod, in which `restore` would seal all timelines again. Stopping the compute avoids that, but only an upgrade also keeps its WAL.
+    // Once the seal is lifted, a waiting compute creates an empty replica. On an old Neon, removing that replica would take a restart of
+    // the pod, in which `restore` would seal all timelines again. Stopping the compute avoids that, but gives up the WAL that only the
+    // compute has. Upgrading Neon avoids both.
     const first =
       waitingCompute === undefined
         ? ''
@@ -278,7 +282,7 @@ function setOldReplicaAside({ members, former }: Causes['FormerMemberInTheWay'])
   return {
     problem:
       `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}. Safekeeper ${id} is no longer a member, so a rescue cannot use its old replica. ` +
-      `That replica has to go to quarantine, and commits that the pageserver has not read from it are then lost to the rescue. ${text}.`,
+      `That replica has to go to quarantine, and commits that the pageserver has not read from it are then left out of the rescue. ${text}.`,
     action,
   };
 }
@@ -287,7 +291,7 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   const byHand: Advice = { text: 'Restart the safekeeper, and run rescue again' };
   const { text, action } =
     restart === undefined ? byHand : restartPod(restart, byHand, 'Restart its pod before you run rescue again');
-  const problem = `Safekeeper ${id} refuses the timeline, because the rescue has removed its replica. ${text}.`;
+  const problem = `Safekeeper ${id} refuses to create the timeline again, because the rescue has removed its replica. ${text}.`;
   if (restart === undefined || action !== undefined || goOn === undefined) return { problem, action };
   return {
     problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,

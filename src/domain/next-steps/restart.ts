@@ -17,7 +17,7 @@ export interface PodStop {
   readonly id: SafekeeperId;
   /** The pod's name. Undefined until the operator has read the pod. */
   readonly pod: string | undefined;
-  /** Why a person may not restart the pod. */
+  /** The reasons why a person must not restart the pod. */
   readonly refusals: readonly Refusal[];
   /** Set if the safekeeper's data is known to be on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;
@@ -48,7 +48,7 @@ export interface PodRestart extends PodStop {
 }
 
 export interface Deadlock {
-  /** Why `repair --all` would refuse. */
+  /** Why the command `repair --all` would refuse to restart all pods together; undefined if it would not refuse. */
   readonly refusalOfAll: Refusal | undefined;
 }
 
@@ -75,8 +75,8 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
 }
 
 /**
- * The advice to remove a seal in the running pod, which stops no safekeeper. The operator then copies the replica as it
- * does any lost one.
+ * The advice to remove a seal in the running pod, which stops no safekeeper. The operator then restores the replica like any other lost
+ * replica.
  */
 export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
   return {
@@ -144,7 +144,7 @@ export function beforeStop(pods: readonly PodStop[], work: string): Advice | und
     if (pod === undefined || refusal === undefined) continue;
     const advice = keepPod(pod, refusal);
     if (!refusal.isPassing) return advice;
-    return { text: `${advice.text}. ${warnOfNoVolume(pods) ?? `If that lasts, ${inPlace(work)}`}` };
+    return { text: `${advice.text}. ${warnOfNoVolume(pods) ?? `If that does not change, ${inPlace(work)}`}` };
   }
   return undefined;
 }

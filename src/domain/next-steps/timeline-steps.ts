@@ -24,13 +24,13 @@ export type RepairCause = { readonly id: SafekeeperId } & (
         | 'LeftToPerson'
         | 'RestartChangedNothing'
         | 'RestartsKeepFailing'
-        /** The operator restarts the pod after a pause. */
+        /** The operator will restart the pod, but only after a pause. */
         | 'RestartPaused'
         | 'RestartDue';
     }
   /** Commits would stop during the restart, because `member` gets no WAL. `hasCompute`: a compute is connected to that member. */
   | { readonly kind: 'MemberGetsNoWal'; readonly member: SafekeeperId; readonly hasCompute: boolean }
-  /** The operator may not restart the pod. */
+  /** `obstacle` forbids the operator to restart the pod. */
   | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }
 );
 
@@ -64,8 +64,8 @@ export interface TimelineTrouble {
    */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   /**
-   * The safekeepers on which the operator has seen the timeline, even if their replica is bad, lost or unreachable now. Undefined stands
-   * for one that has left the cluster.
+   * The safekeepers on which the operator has seen the timeline, even if their replica is bad, lost or unreachable now. An entry is
+   * undefined if its safekeeper has left the cluster.
    */
   readonly holders?: ReadonlyArray<SafekeeperId | undefined>;
   /** Members that give no usable response. */
@@ -143,7 +143,7 @@ const ROWS = {
   RestartEarlier: ({ repair, restart, cause }) =>
     repair?.kind === 'RestartPaused' &&
     restart?.refusals.length === 0 &&
-    restartPod(restart, byHand(cause), 'You can restart the pod earlier'),
+    restartPod(restart, byHand(cause), 'To avoid the wait, restart the pod yourself'),
   LeaveToOperator: ({ repair }) => (repair?.kind === 'RestartPaused' || repair?.kind === 'RestartDue') && 'Nothing',
   RestartPod: ({ restart, cause }) =>
     restart !== undefined &&
@@ -197,7 +197,7 @@ function firstAnswer(trouble: TimelineTrouble): NextStep {
     if (advice === 'Nothing') return { row };
     return trouble.hasObject || !NEED_OBJECT.has(advice.action?.kind)
       ? { row, advice }
-      : { row, advice: { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' } };
+      : { row, advice: { text: 'The timeline has no SafekeeperTimeline object. Create one first' } };
   }
   return {};
 }
@@ -274,9 +274,9 @@ export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
 const PLACEHOLDER = 'ID';
 
 /**
- * Advises a value for `spec.members`: the safekeepers that have had the timeline, and a placeholder for each member that must have lost
- * its replica unseen. A timeline has an odd number of members, usually three, so two ids get one placeholder. Without the lost member in
- * the list, the timeline would wrongly count as safe.
+ * Advises a value for `spec.members`: the safekeepers that have had the timeline, and a placeholder for each further member, which must
+ * have lost its replica before the operator could see it. A timeline has an odd number of members, usually three, so two ids get one
+ * placeholder. Without the lost member in the list, the timeline would wrongly count as safe.
  */
 function nameMembers(holders: ReadonlyArray<SafekeeperId | undefined>): Advice {
   const members = holders.map((id) => (id === undefined ? PLACEHOLDER : Number(id)));

@@ -22,7 +22,7 @@ export interface ComparedDonor extends LogEnd {
   readonly generation: Generation;
 }
 
-/** Returns an error message if the archive's WAL ends before `witness`, which is the end of the most advanced witness's WAL. */
+/** Returns an error message if the archive is behind the most advanced witness. `witness` says where that witness's WAL ends. */
 export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: SafekeeperId): string | undefined {
   if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
   return (

@@ -18,9 +18,9 @@ import { generation, witnessBound } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// Judges replicas by the baseline, and extends the baseline by new commits. Replicas that all went back in time, or that a
-// compute has created again, agree with each other. Only the baseline then shows that commits are missing ("One history" in
-// docs/internals/histories.md).
+// Judges replicas by the baseline, and extends the baseline by new commits. If all replicas were rolled back, or a compute has created them
+// all again, they agree with each other. Only the baseline then shows that commits are missing
+// ("One history" in docs/internals/histories.md).
 
 /** Says how the log contradicts the baseline, so that its replica must not vote. Undefined if the log fits the baseline. */
 export function findContradiction(baseline: Baseline, log: Log): string | undefined {
@@ -31,7 +31,7 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
   if (kind === 'Other')
     return `it has another history from ${formatLsn(sharedLsn)} on, in place of WAL that was committed`;
   if (sharedLsn >= baseline.commitLsn) return undefined;
-  return `its WAL ends at ${formatLsn(sharedLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
+  return `its WAL ends at ${formatLsn(sharedLsn)}, though all members once had the commits up to ${formatLsn(baseline.commitLsn)}`;
 }
 
 /**
@@ -161,15 +161,15 @@ function describeSide({ conflict, endLsn }: Baseline, { termHistory = [], flushL
   if (conflict[0]?.term === conflict[1]?.term)
     return `two computes have committed different WAL after ${formatLsn(endLsn)}, in the same term`;
   const writer = flushLsn > endLsn ? writerAt(termHistory, endLsn) : undefined;
-  return `two histories of WAL were committed after ${formatLsn(endLsn)}, and this replica has ${writer === undefined ? 'neither' : `that of term ${writer.term}`}`;
+  return `two histories of WAL were committed after ${formatLsn(endLsn)}, and this replica has ${writer === undefined ? 'neither' : `the history of term ${writer.term}`}`;
 }
 
 function describeLaterStart({ timelineStartLsn }: Log, { startLsn }: Baseline): string {
-  return `it was created again: its WAL begins at ${formatLsn(timelineStartLsn)}, and that of the timeline at ${formatLsn(startLsn)}`;
+  return `it was created again: its WAL begins at ${formatLsn(timelineStartLsn)}, but the timeline's WAL began at ${formatLsn(startLsn)}`;
 }
 
 function describeMissing(status: ReplicaStatus, baseline: Baseline): string | undefined {
   if (isCreatedAgain(status, baseline)) return describeLaterStart(status, baseline);
   if (status.membership.generation >= baseline.generation) return undefined;
-  return `its configuration has generation ${status.membership.generation}, though all members had ${baseline.generation}`;
+  return `its configuration has generation ${status.membership.generation}, though all members once had generation ${baseline.generation}`;
 }

@@ -31,10 +31,11 @@ const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
  * which the two histories diverge. Undefined if there is no new conflict.
  *
  * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. That is normally not
- * treated as a conflict, and those replicas merely count as hollow. Their WAL is safe all the same: a majority has committed it, so too few
- * witnesses are left for a repair that would overwrite it. But the later history does count as a conflict in two cases:
+ * treated as a conflict, and those replicas merely count as hollow. No repair overwrites their WAL all the same: that WAL was committed, so
+ * a majority of the members has had it, and too few witnesses are left for a repair. But the later history does count as a conflict in two
+ * cases:
  * - There are enough witnesses for a repair after all (`mayRepair`).
- * - The pageserver seems to follow the later history: the pageserver's position is at the end of that history, and before the end of the
+ * - The pageserver seems to have read the later history: the pageserver's position is at the end of that history, and before the end of the
  *   baseline.
  * If Neon has already replaced one history by another (`replacedBytes`), only the second case applies. It can then apply to the replaced
  * history too, because a crash can take the pageserver back to that history.
@@ -146,9 +147,9 @@ function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
 
 /**
  * Whether a person has already chosen between the two histories that diverge at `fork`. A decision covers every fork before its LSN
- * (`decidedLsn`), and usually a fork exactly at that LSN too. The exception is that both histories fit the baseline, and were written in
- * later terms than the baseline's. Two computes that were elected after the decision have then caused a new conflict at the same LSN.
- * `isExposed` says that one of the two histories contradicts the baseline.
+ * (`decidedLsn`), and usually a fork exactly at that LSN too. A fork exactly at that LSN is not covered if both histories fit the baseline,
+ * and were written in later terms than the baseline's. Two computes that were elected after the decision have then caused a new conflict at
+ * the same LSN. `isExposed` says that one of the two histories contradicts the baseline.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -174,8 +175,8 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits that conflict with the baseline, and would lose against the baseline's history. False if a person has already
- * given those commits up. The log loses in two cases:
+ * Whether the log has commits that conflict with the baseline, and the log would lose against the baseline's history. False if a person has
+ * already given those commits up. The log loses in two cases:
  * - Where the two histories diverge, the baseline's WAL was written in a later term than the log's.
  * - In an election, a replica with the baseline's WAL would count as more advanced than the log.
  */

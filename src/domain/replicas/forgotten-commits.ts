@@ -88,10 +88,10 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term before the commits were lost, according to the baseline. Undefined unless the baseline has an owed LSN, and a compute is
- * streaming. Normally the terms that are stored for the replicas give that term. But a streaming compute may have been elected as soon as
- * the absent members returned, before the operator read them. The terms that are stored for those members may then already be from after
- * the loss.
+ * Returns the baseline's term as the last term before the commits were lost, if the baseline has an owed LSN and a compute is streaming.
+ * Otherwise returns undefined, and the caller uses the terms that are stored for the replicas. Those terms are unreliable while a compute
+ * streams, because the compute may have been elected as soon as the absent members returned, before the operator read them. The terms that
+ * are stored for those members may then already be from after the loss.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
@@ -102,8 +102,8 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver cannot follow another
- * history, unless a record of that history happens to begin exactly at the pageserver's position.
+ * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver cannot go on reading from
+ * another history, unless a record of that history happens to begin exactly at the pageserver's position.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

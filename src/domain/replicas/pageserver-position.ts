@@ -42,9 +42,10 @@ export function awaitsPageserver(
 }
 
 /**
- * Only a replica with commits after the pageserver's position needs proof, because the pageserver reads only committed WAL. So does a replica
- * whose commits end exactly there, but differ from the pageserver's. A replica that ends before the furthest shard is left to
- * `judgeByPageserver`.
+ * Whether the replica has to be proven to continue the pageserver's history. Proof is needed if the replica has commits after the
+ * pageserver's position. Uncommitted WAL needs no proof, because the pageserver reads only committed WAL. Proof is also needed if the
+ * replica's commits end exactly at the pageserver's position, but differ from the pageserver's. A replica that ends before the furthest
+ * shard is left to `judgeByPageserver`.
  */
 function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested): boolean {
   if (status.commitLsn === lowestLsn && differsFromPageserver(status)) return true;
@@ -53,13 +54,17 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
 
 /**
  * Whether the pageserver may have appended this replica's WAL to WAL of another history, because the search for such a join (see
- * history/joined.ts) was inconclusive. The facts that {@link awaitsPageserver} accepts as proof hold after a join too.
+ * history/joined.ts) was inconclusive. {@link awaitsPageserver} cannot rule out a join, because the two facts that it accepts as proof are
+ * true after a join too.
  */
 export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
   return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
 }
 
-/** Marks a witness that a compute has refilled as hollow, until its new WAL is proven to continue the pageserver's WAL. */
+/**
+ * If a compute has sent a witness its lost WAL again, marks that witness as hollow until the new WAL is proven to continue the pageserver's
+ * WAL.
+ */
 export function judgeByShortfall(
   ingested: Ingested | undefined,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,

@@ -56,8 +56,8 @@ export function isBarred({ status }: Replica, { membership }: Members): boolean 
 
 /**
  * The plan for getting a connected compute to send a hollow replica its missing WAL. The plan either waits for the compute, or prepares or
- * raises a fence. Undefined if no compute can refill the replica, if the operator may not raise the fence, or if waiting and a fence have
- * not helped. `planUnusable` then usually plans a repair.
+ * raises a fence. Undefined if no compute can send that WAL, if the operator may not raise the fence, or if waiting and a fence have not
+ * helped. `planUnusable` then usually plans a repair.
  */
 export function planRefill(
   input: PlanInput,
@@ -79,8 +79,8 @@ export function planRefill(
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
-  // Check that the witnesses really have the fence's term. The operator may remember a fence that has reached no member, because a running
-  // election postponed the fence, or because the operator lost its network.
+  // Check that the witnesses really have the fence's term. The operator may have stored a fence without raising it on any member: it may
+  // have postponed the fence because an election was running, or it may have lost its network connection.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
@@ -100,14 +100,14 @@ export function planRefill(
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   // On a busy timeline, there may never be a read at which every witness has all committed WAL. So give up after a second grace period: a
-  // compute that keeps writing, and yet sends the replica nothing, will not refill it.
+  // compute that keeps writing, and yet sends the replica nothing, will not send it the missing WAL later either.
   if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
   return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }
 
 /**
- * Whether a connected compute can send the hollow replica its missing WAL. That is impossible if the replica has committed another history,
- * because a safekeeper never truncates committed WAL.
+ * Whether a connected compute can send the hollow replica its missing WAL. That is impossible if the replica contains commits of another
+ * history, because a safekeeper never truncates committed WAL.
  */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;

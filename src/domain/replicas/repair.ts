@@ -20,7 +20,10 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
     : undefined;
 }
 
-/** The member whose replica `restore` should replace when the member's pod next starts, whether or not a copy would succeed now. */
+/**
+ * The member whose replica `restore` should replace when the member's pod next starts, even if `restore` could not get a copy of the
+ * timeline at the moment.
+ */
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;

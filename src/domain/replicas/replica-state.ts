@@ -35,7 +35,7 @@ export interface Replica {
   readonly isAwaited?: boolean;
 }
 
-/** How far the replicas of a busy timeline may seem to differ only because they are read milliseconds apart. */
+/** The operator reads the replicas milliseconds apart. On a busy timeline, that alone may make their LSNs differ by this many bytes. */
 export const READ_SKEW_BYTES = 1024n * 1024n;
 
 /** A reachable member whose replica is intact. */
@@ -179,7 +179,10 @@ function list(names: readonly string[]): string {
   return names.length > 3 ? `${shown} and ${names.length - 3} more` : shown;
 }
 
-/** Whether the replica may be serving a compute. That is possible even if its safekeeper refuses the operator's requests. */
+/**
+ * Whether the replica may be serving a compute. A replica in the state `Unknown` counts too, because a safekeeper that refuses the
+ * operator's requests can still serve a compute.
+ */
 export function mayServe({ state, status }: Replica): boolean {
   return status !== undefined || state === 'Unknown';
 }

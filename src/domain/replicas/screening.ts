@@ -33,8 +33,8 @@ export function compareSummary(
 }
 
 /**
- * Whether a member is more than a segment behind another one, so that it may be stuck. Members that are not in
- * `advanced` count with their last known position.
+ * Whether a member is more than a segment behind another one, so that it may be stuck. `advanced` has the new end of the WAL for each
+ * member whose WAL has grown. For the other members, the last known position is used.
  */
 export function hasStraggler(
   { replicas }: Positions,

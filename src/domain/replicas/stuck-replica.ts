@@ -9,7 +9,7 @@ import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
  * The witnesses that cannot acknowledge new commits now. Either the witness has not caught up, or a compute streams to other members but
- * not to this witness. An example is a pod that has just returned, until the compute has resolved the pod's DNS name again.
+ * not to this witness. For example, a pod that has just returned gets no WAL until the compute has resolved the pod's DNS name again.
  */
 export function findDetached(
   witnesses: readonly Witness[],
@@ -25,9 +25,9 @@ export function findDetached(
 }
 
 /**
- * Finds a witness that keeps another member from being restarted. `others` are all witnesses except the member that is to restart. The
- * witness that is returned has got no WAL from the running compute for a long time, and the rest of `others` are no majority. So commits
- * would stop during the restart. Waiting does not help, because the compute may not even know that witness.
+ * Finds a witness that keeps another member from being restarted. `others` are all witnesses except the member that is to restart. A
+ * witness is returned if it has received no WAL from the running compute for a long time, and the remaining witnesses in `others` are no
+ * majority. Commits would then stop during the restart. Waiting does not help, because the compute may not even know that witness.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

@@ -16,8 +16,8 @@ import { dependsOnMemory, type Ingested } from '../history/ingested.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
-// What the operator knows of a timeline besides its last observation. Safety depends on all of it, so it is stored, and
-// survives a restart of the operator.
+// The facts that the operator remembers about a timeline from earlier reads of its replicas. Safety depends on all of these facts, so they
+// are stored, and survive a restart of the operator.
 
 type Ids = readonly SafekeeperId[];
 
@@ -43,11 +43,11 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether, at any time since the timeline last had a quorum, a new compute could have been elected by outdated replicas. The fact is
+   * Whether, at any time since the timeline last had a quorum, outdated replicas were in a position to elect a new compute. The fact is
    * stored because such a compute may keep running after those replicas are lost too, and the operator may never have seen the compute.
    */
   readonly hadOutdatedVoters: boolean;
-  /** The members whose replica was hollow when its state was last known. `damaged` is the same for damaged replicas. */
+  /** The members whose replica was last seen to be hollow. Likewise, `damaged` lists those whose replica was last seen to be damaged. */
   readonly hollow: Ids;
   readonly damaged: Ids;
   /** Members that were replaced, or are being replaced. */
@@ -145,7 +145,7 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 
 /**
  * See `MemberFacts.hadOutdatedVoters`. The fact is cleared only when enough witnesses have WAL. A rescue's seeds, which have no WAL, do not
- * clear it, because a compute from the outdated replicas can connect to the seeds long after the rescue has ended.
+ * clear it, because a compute that the outdated replicas have elected can connect to the seeds long after the rescue has ended.
  */
 function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
@@ -158,7 +158,7 @@ function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], rep
 }
 
 /**
- * The LSN up to which a member had committed WAL when it was last read. The commit position that the member reported may be too low,
+ * The end of the committed WAL that a member had when it was last read. The commit position that the member reported may be too low,
  * because a safekeeper forgets the latest value when it restarts. So if the member's last WAL was written in the baseline's term, all of
  * the member's WAL up to the baseline's end counts as committed.
  */
@@ -270,8 +270,8 @@ export function completeBaseline(fields: Partial<Baseline>, replicas: Iterable<K
 }
 
 /**
- * Completes a baseline that an earlier release stored without terms. Its end becomes the highest commit that is stored
- * for any replica.
+ * Completes a baseline that an earlier release of the operator stored without terms. The baseline's `endLsn` becomes the highest commit
+ * that is stored for any replica.
  */
 export function migrateBaseline(
   stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,

@@ -28,7 +28,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `No compute is refilling the replica. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that the replica cannot vote with incomplete WAL`
+      ? `No compute sends the replica its missing WAL. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that the replica cannot vote with incomplete WAL`
       : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
@@ -40,7 +40,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     return {
       ...blocked(
         'ReplicaCorrupt',
-        `Safekeeper ${corrupt.id}: ${corrupt.message}. That directory is never overwritten.`,
+        `Safekeeper ${corrupt.id}: ${corrupt.message}. The operator never overwrites that directory.`,
       ),
       ...repairOf(corrupt, named, 'PerhapsCopy'),
     };

@@ -26,8 +26,8 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // If a replica has a higher term than the one in which the rescue writes, a compute has been elected meanwhile. That compute has either
-  // kept the rescue's WAL record, or written WAL of its own.
+  // If a replica's term is higher than `ownTerm`, the term in which the rescue writes, a compute has been elected meanwhile. That compute
+  // has either kept the rescue's WAL record, or written WAL of its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

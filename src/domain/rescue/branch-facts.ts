@@ -17,8 +17,7 @@ export interface BranchFacts {
    */
   readonly cutLsn: Lsn | undefined;
   /**
-   * Branches that begin in WAL that was given up, and their descendants. Each has the id of the rescue that gave up
-   * that WAL.
+   * Branches that begin in WAL that was given up, and their descendants. Each branch maps to the id of the rescue that gave up that WAL.
    */
   readonly lost: ReadonlyMap<TimelineId, string>;
   /**
@@ -81,7 +80,10 @@ export function withoutDoubts(facts: BranchFacts, ids: readonly TimelineId[]): B
   return { ...facts, doubted: new Map([...facts.doubted].filter(([id]) => !ids.includes(id))) };
 }
 
-/** Removes from `lost` the branches whose loss `rescue` caused, for example because the compute has sent the lost WAL again. */
+/**
+ * Removes from `lost` the branches that were lost in the rescue with the id `rescue`. This is needed if, for example, the compute has since
+ * sent the lost WAL again.
+ */
 export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts {
   return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
 }
@@ -111,7 +113,8 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
  * without the operator noticing. `ingestedLsn` is the pageserver's position, and `startedMs` the wall time at which the pageserver started.
  *
  * Say that a log diverges at 0/300, and the pageserver is at 0/400. The result is 0/300 in either of two cases:
- * - The log's commit position is at or before 0/400, and the log reaches 0/400. A pageserver that follows the log could stand there.
+ * - The log's commit position is at or before 0/400, and the log reaches 0/400. A pageserver that had read this log could therefore be at
+ *   0/400.
  * - The log ends before 0/400, but may have been longer before its disk was rolled back. This case requires that the log's last term is
  *   higher than the baseline's, and that the pageserver has restarted since the operator last confirmed the baseline (`readAtMs`).
  */
@@ -143,9 +146,10 @@ export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs 
 }
 
 /**
- * The baseline extended to the furthest branch point, if no member's WAL reaches that point; otherwise undefined. A branch can only begin
- * at committed WAL, so the members have then lost commits. If the operator has never seen those commits, the branch point is the only sign
- * of the loss. `branches` must have been listed before `members` were read, or a branch that was created in between would look like a loss.
+ * Checks whether a branch begins after the end of every member's WAL. If so, returns the baseline extended to the furthest branch point;
+ * otherwise undefined. A branch can only begin at committed WAL, so such a branch proves that the members have lost commits. If the
+ * operator has never seen those commits, the branch point is the only sign of the loss. `branches` must have been listed before `members`
+ * were read, or a branch that was created in between would look like a loss.
  */
 export function withMissingBranchPoint(
   baseline: Baseline,

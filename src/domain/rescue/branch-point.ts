@@ -15,12 +15,13 @@ type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
  *
  * Shards at different positions may have read different WAL even before that LSN. So for such shards, the branch begins at the lowest LSN
  * that any of these cases gives:
- * - The timeline has two histories, and it is unknown which of them the pageserver has: the LSN at which they diverge.
+ * - The timeline has two histories, and it is unknown which of them the pageserver has. This case gives the LSN at which the two diverge.
  * - One history has replaced another, and the slowest shard has not passed the end of the replaced history, so that a shard may still have
- *   that history: the LSN at which they diverge.
+ *   that history. This case gives the LSN at which the two diverge.
  * - The rescue is in `Resuming`, and the slowest shard has not passed the position that the furthest shard had when the rescue was planned.
- *   So it is not proven that all shards follow the compute that writes to the seeds: the LSN at which the seeds begin.
- * - A compute could have started on outdated replicas: the last LSN at which the shards are known to agree.
+ *   So it is not proven that all shards read the WAL of the compute that writes to the seeds. This case gives the LSN at which the seeds
+ *   begin.
+ * - A compute could have started on outdated replicas. This case gives the last LSN at which the shards are known to agree.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,
@@ -71,7 +72,7 @@ export function branchesThatMayMix(
   );
 }
 
-/** Whether a person has created the branch that the status advises. */
+/** Whether a person has followed the advice in the status, and created the new branch (`advisedBranchOf`). */
 export function hasAdvisedBranch(input: RescueInput, rescue?: Rescue): boolean {
   const { timeline, pageserver } = input;
   if (pageserver.kind !== 'Position') return false;

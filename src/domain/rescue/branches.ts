@@ -41,7 +41,10 @@ export interface Ancestry {
   readonly lostWith: string | undefined;
 }
 
-/** The most lost branches that are stored. A list of this length means that all of the timeline's branches are lost. */
+/**
+ * The maximum number of lost branches that are stored for one timeline. A list of this length means that all of the timeline's branches are
+ * lost.
+ */
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**

@@ -34,9 +34,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
  * result is the furthest.
  *
  * Say that the survivor has WAL up to 0/500, and a branch begins at 0/400, after the pageserver's last upload. A safekeeper may forget its
- * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL. So the
- * branch would wait for ever for the WAL up to 0/400, now or after the pageserver's next crash, unless a compute or the rescue raises the
- * survivor's commit position again.
+ * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL. If it
+ * lacks the WAL up to 0/400, now or after its next crash, it therefore cannot get that WAL from the survivor. The branch would then wait
+ * for ever, unless a compute or the rescue raises the survivor's commit position again.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,

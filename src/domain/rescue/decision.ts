@@ -68,7 +68,7 @@ function orderOf(id: string, words: readonly string[]): RescueOrder {
   return order === undefined ? 'Begin' : (ORDERS.get(order) ?? 'Unclear');
 }
 
-/** Whether the author of the annotation may want the rescue to stop. */
+/** Whether the person who set the annotation may want the rescue to stop: the annotation says `cancel`, or is unclear. */
 export function mayObject(decision: Pick<RescueDecision, 'order'> | undefined): boolean {
   return decision?.order === 'Cancel' || decision?.order === 'Unclear';
 }

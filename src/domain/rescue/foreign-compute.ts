@@ -36,14 +36,15 @@ export const REFILL_STALL_MS = 5_000;
  * - The compute is connected to a replica from before the last rescue, and that replica's WAL differs from the pageserver's.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
- * - The compute's term history shows that its voters lacked commits of the baseline. Those voters have been lost since.
+ * - The compute's term history shows that the replicas which elected it lacked commits of the baseline. Those replicas have been lost
+ *   since.
  */
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // If a compute has replaced known WAL, the baseline already describes that compute's history. `followed` has the logs (the replicas' WAL)
-  // that continue this baseline. Their terms never count as foreign in `contradicts`, even if the replaced history has used the same term
-  // numbers.
+  // If a compute has replaced known WAL, the baseline already describes that compute's history. `followed` lists the replicas whose WAL
+  // continues this baseline. `contradicts` below never reports the last term of such a replica as foreign, even if a replica with the
+  // replaced history has the same term number.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
@@ -51,9 +52,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver has returned to the replaced history, the foreign compute is normally the one that had replaced it. But a further
-  // compute may have started on the disks with the replaced history, and written past the pageserver's position. LSNs do not reveal that
-  // further compute, so look for WAL that differs from the pageserver's.
+  // If the pageserver has returned to the replaced history, the foreign compute is normally the compute that wrote the newer history. But a
+  // further compute may have started on the disks with the replaced history, and written past the pageserver's position. LSNs do not reveal
+  // that further compute, so look for WAL that differs from the pageserver's.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -73,9 +74,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Whether a compute streams to a replica from before the seeds of the last rescue, and that replica's WAL differs from the pageserver's.
- * The WAL has to be compared, because terms do not reveal such a compute. The compute from before that rescue may return together with its
- * old disk, and another compute may have got the same term on the seeds.
+ * Whether a compute streams to a replica that is older than the seeds of the last rescue, and that replica's WAL differs from the
+ * pageserver's. The WAL has to be compared, because terms do not reveal such a compute. The compute from before that rescue may return
+ * together with its old disk, and another compute may have got the same term on the seeds.
  */
 function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined || !differsFromPageserver(log)) return false;
@@ -87,8 +88,8 @@ function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
  * every replica that it reaches, even to an empty one, so the election still shows there.
  *
  * Say that the baseline has commits up to 0/400 in term 5. A replica's term history says that term 6 began at 0/300, and no replica's WAL
- * reaches 0/300. Then the voters of term 6 lacked commits, and are gone. The first entry of a term history is ignored, because it only
- * marks where the timeline's WAL begins.
+ * reaches 0/300. The replicas that elected the compute of term 6 then ended at 0/300, so they lacked commits. And they are gone, because no
+ * remaining replica reaches 0/300. The first entry of a term history is ignored, because it only marks where the timeline's WAL begins.
  */
 function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined {
   if (baseline === undefined) return undefined;
@@ -167,8 +168,9 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
-  // A replica that merely lags can look as if a foreign compute had sent it all its WAL. That happens if the machine of a healthy compute
-  // has died, because the connection then stays open for minutes. So rule out a compute that is proven to be healthy.
+  // One sign of a foreign compute is that it is connected and sends no more WAL, although its replicas are behind the pageserver. A replica
+  // that merely lags shows that sign too if the machine of a healthy compute has died, because the connection then stays open for minutes.
+  // So rule out a compute that is proven to have the pageserver's history.
   if (isComputeProven(log)) return false;
   const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;

@@ -18,7 +18,7 @@ import { maxTerm } from '../term.ts';
 import { seededOf } from './take-over.ts';
 import { plant } from './planting.ts';
 
-// What a rescue with seeds does when WAL turns up that its plan did not know of.
+// What a rescue with seeds does when it finds WAL that was unknown when the rescue was planned.
 
 /**
  * Moves to the phase `Resuming` if a compute was elected on the seeds. A member that the rescue has excluded gets its seed first, because
@@ -42,8 +42,8 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
   const [first] = elected;
-  // A seed is not left over if a term in its term history begins after the seed's LSN. Such a term belongs to a running compute, which
-  // still has WAL to send.
+  // Do not treat a seed as left over from an earlier rescue if a term in its term history begins after the seed's LSN. Such a term belongs
+  // to a running compute, which still has WAL to send.
   const areLeftOver = elected.every(
     ({ status }) =>
       !hasWal(status) && status.termHistory?.every((each) => each.lsn === lsn && each.term <= term) === true,
@@ -54,9 +54,9 @@ function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): R
 }
 
 /**
- * Abandons the rescue instead of asking a person to move a replica away, if enough disks have returned intact for an ordinary recovery. One
- * of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage. The rescue
- * goes on all the same in two cases:
+ * If `step` would ask a person to move a replica away, but enough disks have returned intact for an ordinary recovery, abandons the rescue
+ * instead. One of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage.
+ * The rescue goes on all the same in two cases:
  * - It can no longer be cancelled.
  * - It has excluded a member. Only a seed can be created over that member's tombstone, so an ordinary recovery would fail there.
  */
@@ -96,8 +96,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // The plan may be wrong that the compute of `foreignTerm` started on outdated replicas. If the pageserver advances, it accepts that
-  // compute's WAL after all. An advance does not count if the pageserver has merely read the WAL of the rescue's source replica.
+  // The plan assumes that the compute of `foreignTerm` started on outdated replicas, but that may be wrong. If the pageserver's position
+  // advances, the pageserver accepts that compute's WAL after all, so abandon the rescue. An advance does not count if the pageserver has
+  // merely read the WAL of the rescue's source replica.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isAccepted = ({ status }: Holder) =>
     status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested);
@@ -150,14 +151,18 @@ function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn:
     : enter(input, rescue, { phase: 'Feeding', isReplayed: rescue.isReplayed, ...source });
 }
 
-/** Whether the slowest shard can go on with the replica's WAL: there is no gap before it, and it is not known to be of another history. */
+/**
+ * Whether the slowest shard can go on reading from this replica. The replica's WAL must cover that shard's position, and must not be known
+ * to belong to another history.
+ */
 function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean {
   return reachesPageserver(status, { ...position, highestLsn: position.lowestLsn }) && !differsFromPageserver(status);
 }
 
 /**
- * Turns a pod's restart into a refusal if `restore` would not create the seed anyway, because a peer has WAL after the seed. That WAL
- * cannot be saved first: `followNewWal` runs before this function, and has already let the pageserver read every replica that it can read.
+ * Returns a refusal in place of `step` if that step would restart a pod in vain: `restore` creates no seed while a peer has WAL after the
+ * seed's LSN. The pageserver cannot read that WAL first: `followNewWal` runs before this function, and has already let the pageserver read
+ * every replica that it can read.
  */
 export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'Restart' || step.seed === undefined) return step;

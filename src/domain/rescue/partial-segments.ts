@@ -17,7 +17,7 @@ export interface UploadedLog {
 
 type Start = Pick<Seed, 'lsn' | 'term' | 'foreignTerm'>;
 
-/** Whether nothing in the segment's name contradicts the baseline. */
+/** Whether the partial segment may continue the pageserver's WAL: the term and the LSNs in its file name do not contradict the baseline. */
 export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | undefined): boolean {
   // Leave out a partial segment that a relay has uploaded: it has no term, and is only a copy of another partial segment. Also leave out
   // WAL that was written by a compute which started on outdated replicas.

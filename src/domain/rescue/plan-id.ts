@@ -64,16 +64,17 @@ export function withoutGrowingLoss(
   // may still be growing: a compute may be writing to a replica that the rescue cannot use, or writing WAL that only some shards read.
   if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
-  // If the baseline follows a compute that started on outdated replicas, `committedLsn` grows with each commit of that compute. The plan
-  // gives up all those commits anyway.
+  // If the baseline describes the history of a compute that started on outdated replicas, `committedLsn` grows with each commit of that
+  // compute. The plan gives up all those commits anyway.
   const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
   return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
 }
 
 /**
- * Adds the id of the last rescue to the salt, unless the salt has that id already. The salt is the last handled annotation, so it does not
- * change when `autoRescue` begins a rescue without an annotation. If an idle timeline were then lost again, the new plan would get the id
- * of the last rescue, and what is stored about that rescue would be applied to the new one.
+ * Adds the id of the last rescue to the salt, unless the salt contains that id already. The salt is hashed into a plan's id. It is the last
+ * value of the annotation `safekeeper.dev/rescue` that the operator has handled, so it does not change when `autoRescue` begins a rescue
+ * without an annotation. If an idle timeline were then lost again, the new plan would get the id of the last rescue, and what is stored
+ * about that rescue would be applied to the new one.
  */
 export function withLastRescue(salt: string, lastId = ''): string {
   return salt.includes(lastId) ? salt : `${salt} ${lastId}`;

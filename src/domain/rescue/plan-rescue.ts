@@ -123,8 +123,8 @@ function withoutMixedStorage(input: RescueInput): RescueInput {
 }
 
 /**
- * The furthest LSN that is known to have been committed. That includes branch points, and a position that the
- * pageserver once had and has lost since.
+ * The furthest LSN that is known to have been committed. Branch points count as committed. So does an earlier position of the pageserver,
+ * even if the pageserver has gone back since.
  */
 function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earlier: EarlierPlan | undefined): Lsn {
   const { replicas, baseline, pageserver } = input;

@@ -31,9 +31,10 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 /**
  * The next step that gives the members their seeds in the given order; undefined once all have one.
  *
- * Members with neither a replica nor a seal go first in one case: a majority has replicas already, and the next step would restart a pod
- * that has all WAL up to the seeds' position. The timeline would lose its majority during that restart. A compute could then create an
- * empty replica on a member that has none, and be elected without the restarting pod's WAL.
+ * There is one exception to that order. Say that a majority of the members has replicas already, and the next step would restart a pod that
+ * has all WAL up to the seeds' position. Members with neither a replica nor a seal then get their seeds first. Otherwise the timeline would
+ * lose its majority during that restart. A compute could then create an empty replica on a member that has none, and be elected without the
+ * restarting pod's WAL.
  */
 export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
   const { input, replicas, seed } = scene;

@@ -14,7 +14,7 @@ export function mayStorageDiffer(baseline: Baseline | undefined): boolean {
 
 /**
  * Whether a compute in `term` has committed WAL past the end of the segment that contains `position`. Safekeepers upload each full segment,
- * so that compute's WAL has then overwritten the segment in remote storage.
+ * so the segment in remote storage then contains that compute's WAL, in place of any earlier upload.
  */
 export function hasFilledSegment(
   replicas: readonly Pick<Replica, 'status'>[],
@@ -55,7 +55,8 @@ interface Leaving {
 /**
  * The last LSN of the WAL that stays in remote storage although the rescue gives it up; 0 if there is no such WAL. This WAL either comes
  * from a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The result goes into the baseline's
- * `replacedEndLsn`, so that later rescues do not use this WAL. The baseline's own end would not do, because this WAL may lie after it.
+ * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
+ * may lie after `endLsn`.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;

@@ -11,7 +11,7 @@ import type { PageserverCommit } from './pageserver.ts';
 import { isRemoteWalForeign, mayStorageDiffer } from './remote-history.ts';
 import { isAbsent, type SourceInput } from './source.ts';
 
-// The input and the result of planning a rescue, and what follows from a plan. plan-rescue.ts makes the plan.
+// The types for the input and the result of planning a rescue, and functions that derive facts from a plan. plan-rescue.ts makes the plan.
 
 /** What a rescue knows in addition to the input of `planRecovery`. */
 export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
@@ -21,8 +21,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
   /** Safekeepers that a person has declared gone for good. */
   readonly replaced?: readonly SafekeeperId[] | undefined;
   /**
-   * The end of the whole segments in remote storage that the rescue does not use, because they are not proven to continue the
-   * pageserver's WAL.
+   * Set if remote storage has whole segments that the rescue does not use, because they are not proven to continue the pageserver's WAL. It
+   * is the LSN at which those segments end.
    */
   readonly unusedRemoteLsn?: Lsn | undefined;
   /**
@@ -126,8 +126,7 @@ export interface RescuePlan {
    */
   readonly absent: readonly SafekeeperId[];
   /**
-   * Members whose outdated replica has to be deleted, because no `restore` can move it to quarantine. A person has to
-   * allow that.
+   * Members whose outdated replica has to be deleted, because no `restore` can move it to quarantine. A person has to allow the deletion.
    */
   readonly deletes: readonly SafekeeperId[];
   readonly refusal: RescueRefusal | undefined;

@@ -15,8 +15,8 @@ import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
 import { abandon, enter, retire } from './transitions.ts';
 
-// Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step follows from what is observed now
-// and from what the status has stored, so after a crash the next operator can go on.
+// Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step is derived only from the current
+// observation and from the state that is stored in the status. So if the operator crashes, its next process can continue the rescue.
 
 /** The reasons for refusing a rescue that are permanent. The database can then go on only in a new branch. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set([
@@ -67,8 +67,8 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
 }
 
 /**
- * Abandons a rescue that waits for a member, if `spec.replace` has meanwhile declared that member gone for good. That member
- * never responds again, and giving up its WAL takes a new decision.
+ * Abandons a rescue that waits for a member, if `spec.replace` has meanwhile declared that member gone for good. That member never responds
+ * again, and a person has to make a new decision to give up its WAL.
  */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
@@ -125,7 +125,10 @@ function resetStart({ observation }: RescueInput): RescueStep | undefined {
     : { kind: 'ResetStart', id: lowered.id, lsn: lowered.status.timelineStartLsn };
 }
 
-/** The step that ends the rescue or makes it wait, whatever its phase; undefined if there is none. */
+/**
+ * Checks for events that end the rescue or hold it up, such as a cancellation. Returns the step for such an event, which takes precedence
+ * over the step of the current phase; undefined if there is no such event.
+ */
 function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const { pageserver, decision, ancestry } = input;
   if (!isUnderWay(rescue)) return undefined;
@@ -134,8 +137,8 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const isOverruled = hasTwoHistories(input.baseline);
   if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return abandon(input, rescue);
   if (ancestry?.lostWith !== undefined) return retire(input, rescue, 'BranchPointLost');
-  // The rescue's list of members is outdated: the storage controller has migrated the timeline to other members. Refuse, so that no seed is
-  // created on a former member.
+  // If `movedTo` is set, the rescue's list of members is outdated: the storage controller has migrated the timeline to other members.
+  // Refuse, so that no seed is created on a former member.
   if (rescue.way === 'Pageserver' && input.movedTo !== undefined)
     return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
   const isUploading = rescue.phase === 'Uploading' || rescue.phase === 'Finalizing';
@@ -176,7 +179,7 @@ function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | 
     : undefined;
 }
 
-/** Takes branches off the plan's list of lost ones if the rescue has meanwhile brought back the WAL at which they begin. */
+/** Removes a branch from the rescue's `lostBranches` if the rescue has meanwhile recovered the WAL up to the branch point. */
 function withoutRegainedBranches({ pageserver, baseline }: RescueInput, rescue: Rescue): Rescue {
   if (pageserver.kind !== 'Position') return rescue;
   const keptLsn = minLsn(rescue.lsn, branchPointOf(pageserver, { baseline }, rescue));

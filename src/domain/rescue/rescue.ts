@@ -80,8 +80,8 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
    */
   readonly term: Term;
   /**
-   * The baseline's fingerprint when the rescue began. It is kept here because the baseline changes as soon as a compute
-   * writes to the seeds.
+   * The fingerprint that the baseline had when the rescue began. The rescue keeps its own copy, because the baseline changes as soon as a
+   * compute writes to the seeds.
    */
   readonly lastCommits: Fingerprint | undefined;
   /**
@@ -153,11 +153,14 @@ interface OwnRecord {
 }
 
 /**
- * The two phases of a rescue that ended without success. They keep the fields of the last phase for the status, and no
- * phase follows them.
+ * The two phases of a rescue that ended without success. The rescue keeps the fields of its previous phase, so that the status can show
+ * them. No phase follows these two.
  */
 export type Ended =
-  /** The rescue was cancelled, or what is left of the timeline has changed. Going on takes a new plan and a new decision. */
+  /**
+   * The rescue was cancelled, or the remaining replicas or WAL are no longer as planned. Another attempt needs a new plan and a new
+   * decision.
+   */
   | { readonly phase: 'Abandoned' }
   /** The timeline cannot go on under its id, and is given up. */
   | { readonly phase: 'Retired'; readonly refusal: RescueRefusal | undefined };
@@ -194,8 +197,8 @@ export function mayHaveSeeds({ phase }: PageserverRescue): boolean {
 }
 
 /**
- * Whether a rescue with seeds is `Done`, but the compute from before the loss may still connect and be taken over. That is the case if the
- * rescue has met no compute, and has written no WAL record of its own.
+ * Whether a rescue with seeds is `Done`, but the compute from before the loss may still connect, and go on writing to the seeds. That is
+ * the case if the rescue has met no compute, and has written no WAL record of its own.
  */
 export function awaitsCompute(rescue: Rescue): boolean {
   return (

@@ -23,9 +23,9 @@ function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined
 
 /**
  * The new baseline for a rescue that copies a survivor. Its `commitLsn` is set so that a replica counts as hollow if it lacks commits of
- * the survivor. For an intact replica that merely lags, `commitLsn` is lowered, so that the replica stays intact. That exception is not
- * made if the person's decision has declared members gone: the lagging replica may then be needed for a majority, so it must have all
- * commits.
+ * the survivor. But if an intact replica merely lags, `commitLsn` is lowered to the end of that replica's WAL, so that the replica does not
+ * count as hollow. That exception is not made if the person's decision has declared members gone: the lagging replica may then be needed
+ * for a majority, so it must have all commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,

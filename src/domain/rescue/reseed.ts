@@ -24,9 +24,10 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long the rescue waits before it makes the pageserver drop WAL records that change no data. The drop takes every timeline of the
- * tenant back to that timeline's last upload. The wait gives the rescues of the tenant's other timelines time to lower their stored
- * `keepLsn` to their own last upload. Otherwise the drop would take away WAL that those rescues have promised to keep.
+ * How long the rescue waits before it makes the pageserver drop WAL records that change no data. The drop affects the whole tenant: the
+ * pageserver goes back to its last upload on every timeline. Other timelines of the tenant may be in a rescue too. The wait gives each of
+ * those rescues time to lower its stored `keepLsn` to the LSN of its timeline's last upload. Otherwise the drop would take away WAL that
+ * those rescues have promised to keep.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -36,7 +37,7 @@ export const REPLAY_STALL_MS = 10_000;
  */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
-/** For this long after a restart, what the operator knows of a pod may still describe the previous pod. */
+/** For this long after a pod was restarted, the operator's data about that pod may still be that of the old pod. */
 const POD_AGE_MAX_MS = 15_000;
 
 /** The step of the phase `Uploading`: makes the pageserver upload all that it has read, once it has read at least up to `keepLsn`. */
@@ -123,7 +124,7 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   return plant(scene, relay) ?? forceUpload(scene);
 });
 
-/** Every member gets a seed at the final position. */
+/** The step of the phase `Seeding`: every member gets a seed at the pageserver's final position. */
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
@@ -141,7 +142,7 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 });
 
 /**
- * Adds the checks that all phases in this file share to a phase's `step`. The step is taken only if the pageserver and all members have
+ * Wraps a phase's `step` in the checks that every phase in this file needs. The step is taken only if the pageserver and all members have
  * responded, no compute was elected on the seeds, and no replica has more WAL than the plan knew of.
  */
 function phase<Current extends Reseeding>(step: (scene: Scene<Current>) => RescueStep) {
@@ -177,8 +178,8 @@ function replacedFormerMembers({ observation, members, replaced = [] }: RescueIn
 }
 
 /**
- * Adds the checks that the phases which create seeds share to a phase's `step`, and chooses `first`, the member that gets the first seed.
- * One replica is no majority, so no compute can start while only `first` has a seed.
+ * Wraps the `step` of a phase that creates seeds. The wrapper runs the checks that all such phases need, and chooses `first`, the member
+ * that gets the first seed. One replica is no majority, so no compute can start while only `first` has a seed.
  */
 function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
   return phase<Current>((scene) => {
@@ -198,8 +199,9 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // Normally the rescue goes back to the upload if the pageserver has moved. But in `Probing`, the pageserver may already be reading from a
-  // relay that `restore` has created, before the rescue has entered `Replaying`. That is no reason to go back.
+  // Normally the rescue goes back to `Uploading` or `Finalizing` if the pageserver's position has changed. But in `Probing`, the pageserver
+  // may already be reading from a relay that `restore` has created, before the rescue has entered `Replaying`. That is no reason to go
+  // back.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&
@@ -298,8 +300,9 @@ function hasReplayEnded(
     // Keep waiting if another shard has read further than the slowest one, within the relay's WAL. That shows that the slowest shard's
     // next record is complete, so that shard can still read it.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
-    // If the pageserver stops advancing, conclude that the WAL has ended only if the pageserver has had time to read from the relay.
-    // Otherwise the pageserver may not have connected yet, or the operator may have read its position just before it connected.
+    // A pageserver that stops advancing may have reached the end of the relay's WAL. Conclude that only if the pageserver has had time to
+    // read from the relay. Otherwise the pageserver may not have connected yet, or the operator may have read its position just before it
+    // connected.
     ((relay.status?.isRead === true && readForMs >= REPLAY_STALL_MS) || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

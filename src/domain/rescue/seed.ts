@@ -28,7 +28,7 @@ export interface Seed {
   readonly lastCommitUs?: bigint | undefined;
   /**
    * The term of the compute that wrote last, as far as that is known. It becomes the last term in the seed's term history. The seed's
-   * current term is not set higher than this term.
+   * current term, by which it votes, is not set higher than this value either.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -77,7 +77,10 @@ export function isBeyond(
   return hasWal(status) && !isOther && soundEnd(history, status) > lsn && status.lastLogTerm !== foreignTerm;
 }
 
-/** Whether a peer has usable WAL that the seed or relay would lack. A relay counts as having all WAL that it serves from remote storage. */
+/**
+ * Whether a peer has usable WAL after the end of the seed or relay that is to be created. A relay ends where the WAL ends that it serves
+ * from remote storage.
+ */
 export function isPeerInTheWay(peer: ReplicaStatus, seed: Seed, history: History | undefined): boolean {
   return isBeyond(peer, { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn }, history);
 }
@@ -132,9 +135,9 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
- * The start LSN that a seed is given for a moment, so that its safekeeper can read WAL from before the seed's true start in remote storage.
- * A safekeeper computes no WAL digest before a replica's start. No real timeline begins at this LSN, so an operator that finds this value
- * knows that the true start has to be put back.
+ * The start LSN that a seed is given for a moment, so that its safekeeper can compute digests of earlier WAL in remote storage. With the
+ * seed's true start that is impossible, because a safekeeper computes no digest of WAL before a replica's start. No real timeline begins at
+ * this LSN, so an operator that finds this value knows that the true start has to be put back.
  */
 export const LOWERED_START_LSN = toLsn(1n);
 

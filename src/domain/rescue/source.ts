@@ -22,8 +22,8 @@ export interface SourceInput extends Evidence {
   /** The pageserver's last commit, as it is stored with the rescue's plan. */
   readonly lastCommit?: LastCommit | undefined;
   /**
-   * Where the whole segments in remote storage end, if that is after the end of every replica; otherwise 0. Undefined
-   * if no safekeeper could check.
+   * The LSN at which the last whole segment in remote storage ends. 0 unless that LSN is after the end of every replica. Undefined if no
+   * safekeeper could check remote storage.
    */
   readonly remoteLsn: Lsn | undefined;
   /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
@@ -66,8 +66,8 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
-  // term has replaced. But searching remote storage takes a seed, and the replica's unread WAL may keep that seed from being created. In
-  // that case the replica becomes the source, so that the pageserver reads it first.
+  // term has replaced. But the rescue needs a seed to search remote storage, and it may be impossible to create that seed while the replica
+  // has WAL that the pageserver has not read. In that case the replica becomes the source, so that the pageserver reads its WAL first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
@@ -152,8 +152,8 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
   if (pageserver.kind !== 'Position') return undefined;
   const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
-  // Do not choose a replica to which a compute is streaming. The compute will mark the replica's last WAL as committed, so the rescue need
-  // not. The compute also keeps adding WAL, so the replica has no fixed end.
+  // Do not choose a replica to which a compute is streaming. The compute itself will mark the replica's last WAL as committed, so the
+  // rescue does not have to. The compute also keeps adding WAL, so the replica has no fixed end.
   if (best === undefined || best.compute === 'Streaming') return undefined;
   if (pageserver.lowestLsn < best.commitLsn) return undefined;
   const lsn = soundEnd(baseline, best);
@@ -162,9 +162,10 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * Whether the survivor or source is not proven to have the pageserver's WAL, so that only terms and LSNs suggest that the two have the same
- * history. The rescue uses such a replica all the same, because the comparison often has no result during a bulk load, and the replica may
- * have the last copy of some commits.
+ * Whether there is no proof that the chosen replica (the survivor or the source) has the same history as the pageserver, so that only terms
+ * and LSNs suggest it. The proof would come from comparing the pageserver's last commit with the replica's WAL. The rescue uses an unproven
+ * replica all the same, because that comparison often has no result during a bulk load, and the replica may have the last copy of some
+ * commits.
  */
 export function isUnproven(
   { replicas, pageserver }: Evidence,
@@ -189,7 +190,8 @@ function isDamaged({ state }: Replica): boolean {
  * and WAL that the pageserver has not read yet can prevent that seed:
  * - In pods with `restore`, one replica with such WAL is enough, because `restore` creates no seed while any member has it
  *   (`objectionToSeed`).
- * - In other pods, a seed may not replace a replica with such WAL. So there is no place for the seed if all present members have it.
+ * - In other pods, a seed may not replace a replica with such WAL. So no member can take the seed if every member that takes part in the
+ *   rescue has such WAL.
  */
 function hasToBeReadFirst(
   { replicas, baseline, managed }: SourceInput,
@@ -206,8 +208,9 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  // A replica that may hide a join can be the survivor if the baseline has noted a loss: the replica then stays hollow until a person has
-  // read the plan's warning and agreed. Without that note, the replica would count as intact as soon as the plan has a survivor.
+  // `mayHideJoin` means that the pageserver may have appended this replica's WAL to WAL of another history. Such a replica may be the
+  // survivor only if the baseline notes lost commits (`replacedBytes`). That note keeps the replica hollow until a person has read the
+  // plan's warning and agreed. Without the note, the replica would count as intact as soon as the plan has a survivor.
   const isDoubted = (replica: Replica) =>
     awaitsPageserver(replica, recorded, ingested) ||
     (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);

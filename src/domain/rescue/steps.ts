@@ -28,7 +28,7 @@ export type RescueStep =
    * makes it drop such records instead.
    */
   | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
-  /** A person has to make a compute write once, so that the pageserver has something to upload. */
+  /** A person has to run one write transaction on a compute, so that the pageserver has something to upload. */
   | { readonly kind: 'AwaitWrite' }
   /** Puts back the tenant's `checkpoint_timeout`, which `ForceUpload` has changed. */
   | { readonly kind: 'ResetCheckpointTimeout' }

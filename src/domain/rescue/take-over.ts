@@ -70,7 +70,7 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
  * would then have to decide whether the branches are still lost.
  *
  * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds. So a newly
- * started compute has had no chance to be elected before the last seed was created.
+ * started compute could not be elected until the last seed was created, and needs time for its election now.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -129,8 +129,8 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the compute was elected only after the rescue may have made its walproposer restart. A fence causes such a restart, and so does a
- * seed that is created with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a newly
+ * Whether the compute was elected only after a step of the rescue that can make a walproposer restart. There are two such steps: raising a
+ * fence, and creating a seed with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a newly
  * started compute does not. So such a late election suggests the compute from before the loss, and the rescue waits for it to send the lost
  * WAL. A late election is no proof, because a newly started compute can be slow.
  */
@@ -159,8 +159,9 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
   const canCatchUp = verdict === 'Resumed' && statuses.some(({ commitLsn }) => commitLsn >= pageserver.highestLsn);
   if (!isLevel) return canCatchUp ? { kind: 'Wait', on: 'Ingest' } : { kind: 'Refuse', refusal: 'ShardsDiffer' };
-  // Do not enter `Appending` while a stuck or foreign compute is connected. The WAL record that the rescue writes in that phase would make
-  // the compute panic and lose its cache, which may have the only copy of the newest rows.
+  // Do not enter `Appending` while a compute is connected that sends no WAL (`Stuck`), or that started on outdated replicas (`Foreign`).
+  // The WAL record that the rescue writes in that phase would make the compute panic and lose its cache, which may have the only copy of
+  // the newest rows.
   const isConnected = (compute === 'Stuck' || compute === 'Foreign') && statuses.some(({ computes }) => computes > 0);
   return isConnected
     ? { kind: 'Refuse', refusal: 'NoPreviousRecord' }
@@ -264,8 +265,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
 
 /**
  * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it.
- * `lastSeen` is the highest term that the operator knows of. The rescue treats such a compute as foreign, because the compute's WAL could
- * be checked only after the pageserver had already read it.
+ * `lastSeen` is the highest term that the operator knows of. The rescue treats such a compute as foreign (as having started on outdated
+ * replicas), because the compute's WAL could be checked only after the pageserver had already read it.
  */
 function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
   return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;
@@ -298,9 +299,9 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * The compute from before the loss wrote in `term`. Returns the step that makes the seed's term history end with `term`; undefined if it
- * already does. If a majority of the members has replicas, a compute may be getting elected right now. The rescue then waits first, so
- * that it does not overwrite the term history from that election.
+ * Returns the step that makes the seed's term history end with `term`, the term in which the compute from before the loss wrote. Undefined
+ * if the term history already ends with that term. If a majority of the members has replicas, a compute may be getting elected right now.
+ * The rescue then waits first, so that it does not overwrite the term history from that election.
  */
 export function nameWriter(
   input: RescueInput,

@@ -60,8 +60,8 @@ export function beginRescue(
     ...common,
     way: 'Pageserver',
     phase: 'Uploading',
-    // If a source turns up after a plan was first made, the plan keeps its id and its `keepLsn`, which may then be too low. The pageserver
-    // has to read all usable WAL of the source all the same, so take `plan.lsn`.
+    // A source replica may turn up after the plan was first made. The plan then keeps its id and its `keepLsn`, so `keepLsn` may lie before
+    // the end of the source's usable WAL. The pageserver has to read all of that WAL, so use `plan.lsn`, where that WAL ends.
     keepLsn: source === undefined ? plan.keepLsn : plan.lsn,
     source,
     deletes,
@@ -74,7 +74,7 @@ export function beginRescue(
   };
 }
 
-/** Stores what the rescue has learned within its phase. */
+/** The step that stores the rescue's updated state in the status. */
 export function save(rescue: Rescue): Extract<RescueStep, { kind: 'SaveState' }> {
   return { kind: 'SaveState', rescue };
 }
