@@ -28,8 +28,8 @@ export interface Applied {
 const READ_AGE_MS_MAX = 3_000;
 
 /**
- * Carries out the plan of a reconcile: it labels pods, writes the PodDisruptionBudget, registers the webhook and restarts pods. If one step
- * fails, the failure is reported as a finding, and the other steps still run.
+ * Carries out the plan of a reconcile: it labels pods, writes the PodDisruptionBudget, registers the webhook and restarts pods. If one of
+ * these steps fails, the failure is reported as a finding, and the other steps still run.
  */
 export class Applier {
   private readonly options: ApplierOptions;
@@ -51,8 +51,9 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // Order matters here. A PodDisruptionBudget that allows an eviction counts only pods with the label `verified`. So if the budget is to
-    // allow an eviction, update the labels first. If the budget is to allow none, write the budget first.
+    // Order matters here. A PodDisruptionBudget that allows an eviction counts only pods with the label `verified`. So before writing such
+    // a budget, update the labels, or outdated labels could allow an unsafe eviction. A budget that allows no eviction is written before
+    // the labels are updated.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>

@@ -62,8 +62,8 @@ const BUDGET_TRIAL_MS = 60_000;
 export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
 
 /**
- * Reads a cluster's pods, and the workloads, nodes and policies that affect them. It changes nothing. Whatever cannot
- * be read becomes a finding, and counts as unknown.
+ * Reads a cluster's pods, and the workloads, nodes and policies that affect them. It changes nothing. If an object cannot be read, the
+ * error becomes a finding, and the object's state counts as unknown.
  */
 export class Observer {
   private readonly options: ObserverOptions;
@@ -74,7 +74,7 @@ export class Observer {
   private readonly recent;
   private budgetRefusal: string | undefined;
   private restoring: ReadonlySet<string> = new Set();
-  /** The last repair, and the monotonic time at which this process first saw it. */
+  /** Identifies the last repair in the cluster's status, and has the monotonic time at which this process first saw it. */
   private repair: { readonly key: string; readonly seenAtMs: number } | undefined;
 
   constructor(options: ObserverOptions, watches: Watches) {
@@ -220,7 +220,8 @@ export class Observer {
     const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
-      // Read the workloads and budgets again before a restart, because a watch may lag.
+      // Read the workloads and PodDisruptionBudgets again before a restart. The cached copies may be stale, because a watch can report a
+      // change late.
       this.recent.owners.forget();
       this.recent.budgets.forget();
     }

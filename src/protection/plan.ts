@@ -30,7 +30,7 @@ import type { WebhookEntries } from './webhook/registration.ts';
 export interface Plan {
   readonly findings: readonly Finding[];
   readonly budget: BudgetPlan | 'Keep' | 'Remove';
-  /** The budget to use if the pods cannot be labelled. */
+  /** The PodDisruptionBudget to write instead of `budget` if the operator cannot put the label `verified` on the pods. */
   readonly unlabelledBudget: Plan['budget'];
   /** The labels and annotations that each pod should have. Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
@@ -40,7 +40,7 @@ export interface Plan {
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
   /** Why `repair --all` would refuse. */
   readonly refusalOfAll: Blocker | undefined;
-  /** The pod to restart now, if any. Only a rescue restarts further pods together with it. */
+  /** The pod to restart now, if any. In a rescue, further pods may be restarted at the same time; otherwise this is the only pod. */
   readonly restart: Restart | undefined;
 }
 
@@ -80,8 +80,8 @@ function guardedStates({ guard = 'Installed', rolloutStates }: Observed): Rollou
 }
 
 /**
- * Removes our PodDisruptionBudget if another one selects the pods, because Kubernetes evicts no pod that two budgets
- * select. The webhook then guards evictions instead.
+ * Removes our PodDisruptionBudget if somebody else's budget selects the pods, because Kubernetes always refuses to evict a pod that two
+ * budgets select. The webhook then guards evictions instead.
  */
 function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
   const { budgets } = observed;
@@ -138,7 +138,7 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: Roll
   );
 }
 
-/** Whether the next pod gets `restore` from its pod template, and a rescue cannot use that `restore` to read remote storage. */
+/** Whether the next pod's template contains a `restore` container that a rescue cannot use to read WAL from remote storage. */
 function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
   const rehearsal = rehearsalOf(observed, pod);
   if (rehearsal?.restore !== 'Template') return false;

@@ -2,7 +2,8 @@ import { isApiError } from '../kube/api-error.ts';
 import { RESYNC_MS, STEP_MS, type WakeUps } from './wake-ups.ts';
 
 /**
- * Caches the result of an API call that need not be repeated at every reconcile. A missing permission is cached too.
+ * Caches the result of an API call that need not be repeated at every reconcile. If the call fails with `Forbidden`, that error is cached
+ * too.
  */
 export class Recent<Value> {
   private readonly wakeUps: WakeUps;

@@ -100,7 +100,7 @@ export class ProtectionReconciler {
     };
   };
 
-  /** Requests a reconcile after a change, no sooner than `stepMs` after the last one began. */
+  /** Requests a reconcile because something has changed. It starts no sooner than `stepMs` after the previous reconcile began. */
   noteChange(key: ObjectKey): void {
     const { enqueue, clock } = this.options;
     const entry = this.entries.get(key);

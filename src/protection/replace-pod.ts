@@ -69,7 +69,7 @@ async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod
 /**
  * Checks once more, with the newest facts, that the pod may be removed. Since the plan was made, a drain may have evicted another pod, a
  * node may have been cordoned, or a scan may have found something that the status does not show yet. Returns fresh copies of the pods that
- * may be removed: first the pod of the restart, and then any pods that a rescue restarts with it.
+ * may be removed: first the pod that was to be restarted, and then any pods that a rescue restarts with it.
  */
 async function confirm(
   { client, clock }: ReplaceOptions,
@@ -79,8 +79,8 @@ async function confirm(
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
   // Go on only if the API server has already stored this plan's `repair` (the pod to repair) and `withheld` (the pods that get no
-  // `restore`). The webhook reads both fields from the stored status when it builds the new pod. Also, if two operators run at once, they
-  // follow the same stored `repair`, and so cannot restart two different pods.
+  // `restore`). The webhook reads both fields from the stored status when it builds the new pod. Also, if two operators run at once, both
+  // act on the same stored `repair`, and so cannot restart two different pods.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);

@@ -21,12 +21,12 @@ export interface ReporterOptions {
 }
 
 const PURPOSES: Readonly<Record<string, string>> = {
-  NewDisk: 'whose node was gone or drained, to give it a new volume',
+  NewDisk: 'to give its safekeeper a new volume, because its node was gone or drained',
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
   ProveRestore: 'to test whether its restore container reaches its peers',
   RemoveRestore: 'to remove the restore container, because the pod could not start with it',
-  [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
+  [CRASHING]: 'because its safekeeper keeps crashing. The restart lets the restore container look for bad replicas',
 };
 
 /**

@@ -17,12 +17,13 @@ export type Trouble = {
 };
 
 /**
- * Whether and how one safekeeper's pod can be restarted to repair its bad replicas. The statuses of the timelines explain this to the user.
+ * Whether and how one safekeeper's pod can be restarted to repair its bad replicas. The status of each affected timeline shows this
+ * information to the user.
  */
 export interface RepairOutlook {
   /** The pod's name. Undefined while the safekeeper has none, or if it is listed by URL. */
   readonly pod?: string;
-  /** What keeps the operator from restarting the pod until a person acts. */
+  /** The reasons why the operator does not restart the pod. Only reasons that a person has to resolve are listed. */
   readonly obstacles: readonly LastingBlocker[];
   /** The reasons for which the command `repair` would refuse to restart the pod. */
   readonly refusals: readonly Blocker[];
@@ -75,7 +76,7 @@ export interface ScannedCluster {
    */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
-   * Passes on whether and how each safekeeper's bad replicas can be repaired, so that the statuses of the timelines can say so.
+   * Tells the cluster controller whether and how each safekeeper's bad replicas can be repaired, for display in the timelines' statuses.
    * `refusalOfAll` says why `repair --all` would refuse.
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
@@ -100,6 +101,6 @@ export interface ScannedCluster {
     from: number,
     count: number,
   ) => ReadonlyArray<{ readonly name: TenantTimelineId; readonly witness: number }>;
-  /** Why the cluster allows no new disk now: a pause, the storm brake, a rescue or a migration. */
+  /** Why the safekeeper may not get a new disk now: the cluster is paused, the storm brake is on, or a rescue or migration is under way. */
   readonly whyNoNewDisk: (id: number) => string | undefined;
 }

@@ -21,7 +21,10 @@ export interface WakeUps {
  * claims, and the end of a backoff.
  */
 export const STEP_MS = 2_000;
-/** Used instead of `STEP_MS` during a rescue. It is short because commits are waiting, and each restart of a pod takes three reconciles. */
+/**
+ * Used instead of `STEP_MS` during a rescue. The interval is short because commits wait until the rescue ends, and each restart of a pod
+ * takes three reconciles.
+ */
 export const RESCUE_STEP_MS = 250;
 /** The longest pause between two reconciles of a cluster. Code that can wait this long need not request a reconcile. */
 export const RESYNC_MS = 30_000;

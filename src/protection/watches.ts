@@ -21,7 +21,7 @@ export interface WatchesOptions extends WakeUps {
 }
 
 interface Watch {
-  /** Changes whenever the watched objects do. Undefined unless the watch is open. */
+  /** A number that changes whenever one of the watched objects changes. Undefined unless the watch is open. */
   revision?: number | undefined;
   /** Monotonic time at which the watch may be opened again. Infinity while the watch runs. */
   retryAtMs: number;
@@ -32,8 +32,8 @@ const WATCH_SECONDS = 1_800;
 const REFUSED_RETRY_MS = 60_000;
 
 /**
- * Caches reads until a watch reports a change. Objects that cannot be watched, for example with the RBAC role of an
- * earlier release, are polled.
+ * Caches reads of Kubernetes objects until a watch reports a change. If the objects cannot be watched, for example because the operator has
+ * the RBAC role of an earlier release, they are polled instead.
  */
 export class Watches {
   private readonly options: WatchesOptions;

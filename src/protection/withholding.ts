@@ -11,7 +11,8 @@ import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
 // Decides when to leave `restore` out of new pods (to *withhold* it), because that container keeps them from starting. A pod without
-// `restore` is better than no pod. There are two exceptions: the spec says `failurePolicy: Fail`, or the pod's disk may need a refill.
+// `restore` is better than no pod. But `restore` is never left out if the spec says `failurePolicy: Fail`, or if the pod's disk may need a
+// refill.
 
 /** A safekeeper that the operator has evicted, and whose new pod cannot be created or started because of the `restore` container. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
@@ -31,7 +32,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   const stuck = findStuck(evidence);
   if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
     const { reason, message, safekeeper } = stuck;
-    // If the container works in other pods, withhold it only from this safekeeper.
+    // If the `restore` container works in other pods, leave it out only of this safekeeper's new pods.
     const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, admittedImage(rehearsals, image)));
     const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
     return { reason, message, image, generation, safekeepers };
@@ -66,8 +67,8 @@ function foresee(
  * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
  *
  * If `restore` keeps the evicted pod's replacement from starting, the operator may have that pod created again without `restore`, because
- * the safekeeper was seen with its replicas just before the eviction. The operator does this for no other pod, whose disk may be empty and
- * need `restore`.
+ * the safekeeper was seen with its replicas just before the eviction. The operator does not do this for any other pod, because that pod's
+ * disk may be empty and need `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -98,8 +99,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
 }
 
 /**
- * Whether the pod has the same disk as before the eviction. A new claim has a new volume, and a node that was away may
- * have come back wiped.
+ * Whether the pod has the same disk as before the eviction. The disk may differ if the pod's claim was created after the eviction. It may
+ * also differ if the node's readiness has changed since, because a node that was down may have come back with a wiped disk.
  */
 function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 'Same' | 'MayDiffer' | 'Unknown' {
   const site = sites?.get(pod.metadata.uid ?? '');

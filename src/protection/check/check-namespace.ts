@@ -73,8 +73,8 @@ const LEASE_AGE_MAX_MS = 120_000;
 export async function checkNamespace(scope: CheckedNamespace): Promise<Checked[]> {
   const checked: Checked[] = [];
   for (const cluster of scope.clusters) checked.push(await checkCluster(scope, cluster));
-  // Propose no further cluster if an existing one lists its safekeepers by URL, because those URLs may belong to any of
-  // the pods.
+  // Propose no further SafekeeperCluster if an existing one lists its safekeepers by URL. Those URLs may point to any pod of the namespace,
+  // so it is unknown which pods still lack a SafekeeperCluster.
   if (checked.some(({ view }) => view?.spec.source.kind !== 'pods')) return checked;
   const covered = new Set(checked.flatMap(({ view }) => view?.pods.map(({ metadata }) => metadata.name) ?? []));
   const names = new Set(scope.clusters.map(({ metadata }) => metadata.name));
@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether applying the manifests that `check` prints would fix the finding. The three reasons below can each have several causes, so for
-  // them, look for the advice to apply the manifests in the finding's `fix` text. In a status from an earlier release, only that text shows
-  // whether the manifests would help.
+  // Whether applying the manifests that `check` prints would fix the finding. `Undetermined`, `ForeignBudget` and `BudgetRefused` each have
+  // several causes, and the manifests fix only some of those. For these three findings, test whether the `fix` text advises applying the
+  // manifests. If an earlier release wrote the status, no other field shows whether the manifests would help.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

@@ -20,7 +20,7 @@ function isSafekeeper(container: Container): boolean {
   return showsCommand(container) || hasPort || /(^|-)safekeeper(-?\d+)?$/.test(container.name);
 }
 
-/** Groups the safekeeper pods of one namespace by Neon installation, which is recognized by its storage broker. */
+/** Groups the safekeeper pods of one namespace by Neon installation. Pods that use the same storage broker belong to one installation. */
 export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
   const groups = new Map<string | undefined, Pod[]>();
   for (const pod of pods) {

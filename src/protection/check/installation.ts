@@ -13,7 +13,8 @@ import type { ObjectMeta, ObjectName } from '../../kube/object.ts';
 import { listIfPossible } from '../api-calls.ts';
 
 /**
- * The operator that manages a namespace. If no operator is found, this describes the one that deploy/ would install.
+ * The operator that manages a namespace. If no operator is found, the fields describe the operator that the manifests in deploy/ would
+ * install.
  */
 export interface Installation {
   readonly name: string;

@@ -10,12 +10,12 @@ import { nodeOfVolume } from '../pods/nodes.ts';
 import { POLICIES } from '../proofs/asker.ts';
 import type { Installation } from './installation.ts';
 
-/** The delay that `check` proposes. It is longer than a reboot of most machines. */
+/** How long the operator waits for a dead node before it replaces a volume, as `check` proposes it. Most machines reboot in less time. */
 export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =
   `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
-  "all replicas, the operator deletes the PVC of that node's safekeeper, retains the old volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.";
+  "all replicas, the operator deletes the PVC of that node's safekeeper, retains the old volume, and refills a new one. To replace volumes only by hand, remove replaceVolumesAfter.";
 
 /** Whether at least one safekeeper has a volume that is bound to a node. False if the user may not read the volumes. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
@@ -40,7 +40,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
   return [
     ...(lacksSetting
       ? [
-          `The volumes are bound to their nodes, so a person has to replace the volume when a node dies. To leave that to the operator, run ${command(view, setting(USUAL_DELAY))}, and apply this command's output again.`,
+          `The volumes are bound to their nodes, so a person has to replace the volume when a node dies. To leave that to the operator, run ${command(view, setting(USUAL_DELAY))}. Then run check again, and apply its output.`,
         ]
       : []),
     ...(view.status.protection?.retainedVolumes ?? []).map(
@@ -49,7 +49,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>
-        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each of them once the status of its timeline says "Safe". An entry whose name ends in .tail has WAL that a compute has overwritten, perhaps with lost commits: see docs/guides/restore.md#tails.`,
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each of those replicas once the status of its timeline says "Safe". An entry whose name ends in .tail is a copy of WAL that a compute later overwrote. That copy may contain commits that the timeline has lost: see docs/guides/restore.md#tails.`,
     ),
   ];
 }
@@ -70,7 +70,7 @@ export function permissionsForVolumes(
 
 /**
  * Whether the installed admission policy that limits the operator's changes to volumes is outdated. The policy of release 0.2.0 allows more
- * changes than today's. False if the policy cannot be read.
+ * changes than the policy of this release. False if the policy cannot be read.
  */
 export async function hasOtherVolumePolicy(client: KubeClient, { name }: Installation, signal: AbortSignal) {
   const policy = await getIfPossible(client, POLICIES, { name: `${name}-volumes` }, signal);

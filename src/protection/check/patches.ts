@@ -76,13 +76,14 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
 
 async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   const { view, image, signal } = patching;
-  const byHand = `Update that container to the program version in the image ${image}. You have to do this by hand.`;
+  const byHand = `Update that container to the program version in the image ${image}. There is no patch for this, so edit the container by hand.`;
   const source = await sourceOf(patching, pod).catch(() => signal.throwIfAborted());
   if (source === undefined) return byHand;
   const isInjected = source.root === '' && view.spec.protection?.injectRestore === true;
   const next = findRestore({ ...pod, spec: isInjected ? withoutInjection(source.spec) : source.spec });
   if (next === undefined) return 'The webhook gives the current restore container to each new pod.';
-  if (next.image === image) return `Create the pods again, one at a time, on nodes that have the current ${image}.`;
+  if (next.image === image)
+    return `Create the pods again, one at a time, on nodes that have pulled the current version of ${image}.`;
   const command = updateCommand(pod, source, image);
   if (command === undefined || imagePatch(pod, source, image).length === 0) return byHand;
   return source.root === '' ? command : `This restarts the pods with the current restore container: \`${command}\`.`;
@@ -128,8 +129,8 @@ function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
 
 /**
  * The patch that updates the image of the `restore` container. The container's flags can stay, because a newer image accepts all flags of
- * earlier releases. If the user has given the container a `command` and an image other than the operator's, nothing is patched, because
- * that command may need that image.
+ * earlier releases. Nothing is patched if the user has given the container both a custom `command` and a custom image, because the command
+ * may not work in the operator's image.
  */
 function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });

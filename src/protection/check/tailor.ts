@@ -14,8 +14,8 @@ import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.
 import type { Finding } from '../findings/finding.ts';
 
 /**
- * One adjustment of the SafekeeperCluster that `check` proposes: settings that this installation needs beyond the usual ones, or a finding
- * if no setting would help.
+ * One adjustment of the SafekeeperCluster that `check` proposes: either extra settings that this installation needs, or, if no setting
+ * would solve the problem, a finding.
  */
 export interface Tailoring {
   readonly settings?: Partial<
@@ -82,8 +82,8 @@ async function forRegistry(client: KubeClient, evidence: Evidence, signal: Abort
 }
 
 /**
- * If Kubernetes has fewer than three nodes or zones, proposes to accept `MajorityOnOneNode` or `MajorityInOneZone`,
- * because no placement of the pods could avoid them.
+ * If Kubernetes has fewer than three nodes or zones, proposes to accept `MajorityOnOneNode` or `MajorityInOneZone`, because the finding
+ * would appear no matter where the pods run.
  */
 async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
   const nodes = (await listIfPossible(client, NODES, undefined, signal)) ?? [];
@@ -99,8 +99,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // Propose `replaceVolumesAfter` only if Kubernetes supports admission policies. The proposed spec shows whether it does, because `check`
-  // sets `guardRollouts` only if they are supported.
+  // Propose `replaceVolumesAfter` only if Kubernetes supports admission policies. `guardRollouts` in the proposed spec serves as the test,
+  // because `check` turns that field on only where admission policies are supported.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

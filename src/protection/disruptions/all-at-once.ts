@@ -9,7 +9,7 @@ import type { NextPodView } from './next-pod-rules.ts';
 // The extra checks that gate.ts makes before all pods are restarted at once (`repair --all`). Such a restart needs more care, because no
 // safekeeper keeps running, and no single pod has shown beforehand that the new pods work.
 
-/** Why the new pod might differ from this one, or not be created at all. */
+/** Why the pod that replaces `pod` after a restart might have a different spec, or might not be created at all. */
 export function whyNotSameAgain(
   { rolloutStates }: { readonly rolloutStates?: RolloutStates },
   pod: Pod,
@@ -50,7 +50,7 @@ export function whyMayBeDead(view: NextPodView, pod: Pod): string | false {
 /**
  * Why this pod could keep the pods with higher ordinals from being created again. An OrderedReady StatefulSet creates those pods only when
  * this pod is ready, so this pod's `restore` must not wait for them. `restore` never waits if the disk has replicas. If the disk is empty,
- * `restore` waits for the other safekeepers, unless the roster names every timeline.
+ * `restore` waits for the other safekeepers, unless the pod's roster lists all timelines of the cluster.
  */
 export function whyHoldsUpOthers(view: NextPodView, pod: Pod): Objection | undefined {
   const workload = view.owners?.get(pod)?.workload;

@@ -29,12 +29,12 @@ export type BlockerReason =
   | 'SiteUnread';
 
 export interface Objection {
-  /** The reason, worded so that it can follow "because". */
+  /** Why the pod may not be removed. The text is a clause that fits after the word "because". */
   readonly message: string;
   readonly advice: Advice;
 }
 
-/** A reason against removing a pod that lasts until a person acts. */
+/** A reason against removing a pod. Such a reason does not go away until a person acts. */
 export interface LastingBlocker extends Objection {
   readonly reason: BlockerReason;
   readonly isPassing: false;

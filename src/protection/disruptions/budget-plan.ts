@@ -13,12 +13,12 @@ export interface BudgetPlan {
 /**
  * Plans the PodDisruptionBudget of a cluster's pods.
  *
- * A pod is *verified* if its safekeeper has all its replicas. `mayLabel` is true if the caller gives verified pods their label before it
- * applies the budget.
+ * A pod is *verified* if its safekeeper has all its replicas. `mayLabel` is true if the caller puts the label `verified` on those pods
+ * before it writes the budget.
  *
  * An *open* budget allows one eviction, and counts only verified pods. So a pod that comes back ready but empty blocks further evictions,
- * even while the operator is down. A *closed* budget allows no eviction. It selects all pods, because an unverified pod may have the only
- * copy of some WAL.
+ * even while the operator is down. A *closed* budget allows no eviction. A closed budget selects all pods, because an unverified pod may
+ * have the only copy of some WAL.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;
@@ -51,8 +51,8 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 
 /**
  * The number of the cluster's pods, including pods that are missing now. To block all evictions, the operator uses this number as the
- * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction. That
- * includes the pods of replaced safekeepers, which a person may start again.
+ * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction. The number
+ * also includes the missing pods of safekeepers that have a successor (`spec.replace`), because a person may start those pods again.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

@@ -22,7 +22,10 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
   namespaced: true,
 };
 
-/** The cluster's own PodDisruptionBudget, and other budgets that select its pods or have the same name. */
+/**
+ * The cluster's own PodDisruptionBudget, and other budgets that select the cluster's pods or use the name meant for the cluster's own
+ * budget.
+ */
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;
   readonly foreign: readonly PodDisruptionBudget[];
@@ -41,8 +44,8 @@ export function budgetName(cluster: string): string {
 }
 
 /**
- * Whether the spec asks for a PodDisruptionBudget that the operator cannot provide. Either somebody else's budget selects the pods or has
- * the same name, or an admission policy refuses budgets that allow no eviction.
+ * Whether the spec asks for a PodDisruptionBudget that the operator cannot provide. Either somebody else's budget selects the pods or uses
+ * the name meant for ours, or an admission policy refuses budgets that allow no eviction.
  */
 export function isObstructed({ source }: ClusterSpec, budgets: Budgets | undefined): boolean {
   const isWanted = source.kind === 'pods' && source.disruptionBudget;
@@ -120,8 +123,8 @@ function clusterOwner({ apiVersion, kind, metadata: { name, uid = '' } }: Safeke
 }
 
 /**
- * Tries the budget in a dry run, and returns the refusal, if any. Some platforms refuse a budget that allows no
- * eviction, so that their upgrades can finish.
+ * Writes the PodDisruptionBudget in a dry run. Returns why the budget was refused, or undefined if it was accepted. Some platforms refuse a
+ * budget that allows no eviction, because such a budget could block their node upgrades.
  */
 export async function tryBudget(
   client: Pick<KubeClient, 'apply'>,

@@ -5,7 +5,7 @@ import type { Pod } from '../pods/pod.ts';
 import type { WantedRepairs } from '../scanned-cluster.ts';
 import { RESCUING } from './repair-plan.ts';
 
-/** The image of `restore` in the pod that would replace this one; undefined while that is not known. */
+/** Returns the image that `restore` would have in the pod that replaces `pod`; undefined while that image is not known. */
 export type NextImage = (pod: Pod) => string | undefined;
 
 /**

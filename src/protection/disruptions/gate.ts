@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /**
-   * The operator restarts this pod together with another pod that a rescue restarts. It does so only if all of this pod's timelines are
-   * already unable to commit.
+   * The operator restarts this pod together with another pod that a rescue restarts. The operator does so only if none of this pod's
+   * timelines can commit anyway.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -61,7 +61,7 @@ export interface GateView extends NextPodView {
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly mayChange?: boolean | undefined;
   readonly mayRestart?: boolean;
-  /** The time since this operator process first saw the repair in `status.protection.repair`. Jumps of the wall clock do not affect it. */
+  /** How long ago this operator process first saw the repair in `status.protection.repair`. Measured on the monotonic clock. */
   readonly repairAgeMs?: number;
 }
 
@@ -82,8 +82,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
- * The removals for which the new pod need not fit on the old pod's node. Either the pod is meant to leave that node, or its safekeeper is
- * not serving anyway.
+ * The kinds of pod removal that are allowed even if the new pod cannot be scheduled on the old pod's node. Either the pod is meant to leave
+ * that node, or its safekeeper is not serving anyway.
  */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The removals that are allowed even if the new pod will have no `restore` container. */
@@ -167,8 +167,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
 };
 
 /**
- * Returns all reasons against removing a pod. This function is called the *gate*: all code must call it before it removes a pod, or advises
- * a person to remove one. A pure function.
+ * Returns all reasons against removing a pod. We name this function the *gate*: all code must call it before it removes a pod, or advises a
+ * person to remove one. A pure function.
  */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
   const losesDisk = purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !outlivesPod(view, pod);
@@ -201,8 +201,8 @@ function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection
   if (spec.protection?.injectRestore !== true)
     return { message: 'spec.protection.injectRestore is off', advice: INJECT_RESTORE };
   if (mayChange === false) return { message: 'the operator has no permission to change pods', advice: CHECK };
-  // The operator needs either its budget or its webhook. Otherwise nothing keeps a drain from evicting a second pod
-  // during the restart.
+  // The operator restarts a pod for a repair only if its PodDisruptionBudget or its webhook guards evictions. Otherwise nothing keeps a
+  // drain from evicting a second pod during the restart.
   if (evictionWebhook?.kind === 'Unavailable')
     return {
       message:
@@ -217,7 +217,10 @@ function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection
 
 function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
   const holdsDrains = evictionWebhook === undefined ? budgets?.own !== undefined : evictionWebhook.kind === 'Answers';
-  return !holdsDrains && 'nothing keeps a drain from evicting a second pod yet';
+  return (
+    !holdsDrains &&
+    'no PodDisruptionBudget or webhook of the operator is ready yet to keep a drain from evicting a second pod'
+  );
 }
 
 function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {

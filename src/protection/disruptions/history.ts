@@ -4,9 +4,7 @@ import { type ClusterView, idOf, isVerified, podAfter } from '../pods/cluster-vi
 import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 
-/**
- * The history of pod events from the status, with the result of each restart filled in as far as it is known by now.
- */
+/** Returns the list of pod events in `status.protection.history`, and fills in the result of each restart whose result has become known. */
 export function withResults(view: ClusterView): PodEvent[] {
   const { history = [] } = view.status.protection ?? {};
   return history.map((event, index) => {

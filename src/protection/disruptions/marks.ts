@@ -41,8 +41,8 @@ export function marksFor(
 }
 
 /**
- * Patches the pod's labels and annotations. The patch names the UID, so that it cannot change a new pod of the same
- * name.
+ * Patches the pod's labels and annotations. The patch contains the pod's UID, so that it fails if a new pod of the same name has replaced
+ * this pod.
  */
 export async function mark(
   client: Pick<KubeClient, 'mergePatch'>,

@@ -17,8 +17,8 @@ import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
 // Rules that say whether the cluster can do without a given safekeeper. gate.ts and the plan for the PodDisruptionBudget use these rules.
-// The rules check the pods as well as `status.maintenance`, because that field is out of date as soon as a safekeeper restarts. If the
-// answer is unknown, the pod must stay.
+// The rules check the pods as well as `status.maintenance`, because that field is out of date as soon as a safekeeper restarts. If it is
+// unknown whether the cluster can do without a safekeeper, that safekeeper's pod must not be removed.
 
 /** Why the pod has to stay, as a message; undefined if it may be removed. */
 export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
@@ -46,7 +46,7 @@ export function objectionToAny(view: ClusterView): string | undefined {
 }
 
 /**
- * Why the safekeeper's disk must not be given up; undefined if nothing speaks against that. The main condition for giving a disk up is that
+ * Why the data on the safekeeper's disk must not be discarded; undefined if it may be. The main condition for discarding the data is that
  * every other safekeeper has all its replicas.
  */
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
@@ -75,7 +75,8 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
 
 /**
  * Whether the status shows that the safekeeper has ever responded. If not, its disk may have timelines of which the operator knows nothing.
- * `hadTimelines` cannot tell, because it is also set when a person states the safekeeper's id.
+ * The field `hadTimelines` does not prove a response, because it is also set when a person writes the safekeeper's id into a pod
+ * annotation.
  */
 export function wasEverRead({ status, identities }: ClusterView, id: number): boolean {
   return (
@@ -88,8 +89,8 @@ export function wasEverRead({ status, identities }: ClusterView, id: number): bo
 export type Hold = Pick<Maintenance, 'message' | 'needed'>;
 
 /**
- * Why a drain would be refused, for the status. Undefined while a pod may be evicted, or if safekeepers do not run in
- * pods.
+ * Why a drain may not evict a safekeeper's pod now, in the form that the cluster's status shows. Undefined if a pod may be evicted, or if
+ * the safekeepers do not run in pods.
  */
 export function holdOf(view: ClusterView): Hold | undefined {
   const why = view.spec.source.kind === 'pods' ? objectionToAny(view) : undefined;

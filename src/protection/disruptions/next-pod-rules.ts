@@ -10,7 +10,8 @@ import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
 
 // Checks whether, after a restart, the new pod would be created and have a working `restore`. If not, gate.ts forbids the restart. The
-// operator takes the answer from its own dry runs. Commands such as `repair` take it from the findings in the cluster's status.
+// operator bases this check on its own dry runs of the new pod. Commands such as `repair` base the check on the findings in the cluster's
+// status.
 
 export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
 
@@ -46,7 +47,10 @@ export const INJECT_RESTORE: Advice = {
 };
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
-/** The first finding which says that a new pod might not start, or might not refill its disk. `more` adds further reasons to look for. */
+/**
+ * The first finding which says that a new pod might not start, or might not refill its disk. `more` names further findings that count as
+ * well.
+ */
 export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_NEXT_PODS, ...more);
 }
@@ -76,7 +80,8 @@ export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; ad
 
 /**
  * Holds a restart back until the operator has attempted a dry run of the new pod. A failed attempt counts too, so that restarts go on if
- * the operator lacks the permission for dry runs. That can happen after an upgrade of the operator's image without its RBAC rules.
+ * the operator lacks the permission for dry runs. The permission can be missing if somebody has upgraded the operator's image, but not the
+ * operator's RBAC rules.
  */
 export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

@@ -42,7 +42,8 @@ export const CRASHING = 'Crashing';
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
  * After this many restarts that have not helped a crashing safekeeper or a stuck replica (`GUESSES`), the operator delays every further
- * restart of that safekeeper for the same cause. With fewer restarts, it delays the next one only if the same timelines are affected.
+ * restart of that safekeeper for the same cause. Below this number, the operator delays a restart only if it is for the same timelines as
+ * the previous restart.
  */
 const GUESSES_MAX = 2;
 
@@ -57,7 +58,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
   const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
-    // Drop expired backoffs, and those that end far in the future because the clock was set back.
+    // A backoff is the delay before a safekeeper's next restart. Drop backoffs that ended more than `PAUSE_MAX_MS` ago, and those that end
+    // further than that in the future because the clock was set back.
     .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
     .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({
@@ -76,8 +78,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // If other safekeepers were down, end the repair without delaying the next attempt. The repair had no fair chance, because `restore`
-    // could not copy from them.
+    // If other safekeepers were down, end the repair without delaying the next attempt. This attempt says nothing about whether the repair
+    // can work, because `restore` could not copy from those safekeepers.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -141,7 +143,7 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 
 /**
  * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair has succeeded once the new pod has all
- * its replicas. The repair has failed if the same replicas need a repair again before the new pod has reached that state.
+ * its replicas. The repair has failed if the same replicas need a repair again before the new pod has been seen with all its replicas.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;

@@ -13,9 +13,9 @@ export interface RestartOfAll {
 }
 
 /**
- * Plans the restart of all safekeepers at the same time (`repair --all`). Unlike for other restarts, it does not matter whether the
- * timelines can spare a safekeeper, because all commits pause anyway. What matters is that each safekeeper is expected to come back, with
- * its disk and with `restore`. Safekeepers that no timeline depends on are not restarted. A pure function.
+ * Plans the restart of all safekeepers at the same time (`repair --all`). Other restarts require that the timelines can do without the
+ * restarted safekeeper. This restart does not, because all commits pause anyway. What matters is that each safekeeper is expected to come
+ * back, with its disk and with `restore`. Safekeepers that no timeline depends on are not restarted. A pure function.
  */
 export function planRestartOfAll(view: GateView): RestartOfAll {
   const ids = neededIds(view);

@@ -4,7 +4,7 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 /** A pod that the operator wants to evict or delete. */
 export interface Restart {
   /**
-   * A pod is normally evicted, so that the PodDisruptionBudget or our webhook can keep a drain from taking a second pod at the same time.
+   * A pod is normally evicted, so that the PodDisruptionBudget or our webhook can keep a drain from evicting a second pod at the same time.
    * `Delete` bypasses the budget. It is used, for example, for a pod whose safekeeper is down anyway.
    */
   readonly kind: 'Evict' | 'Delete';

@@ -45,8 +45,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // `Rollout`, unlike `Revive`, requires that the new pod can start. Use it if the old pod is ready, because that pod may still serve
-      // computes even if the last scan has not reached it.
+      // With the purpose `Rollout`, unlike `Revive`, gate.ts allows the deletion only if the new pod can start. Use `Rollout` if the old
+      // pod is ready, because a ready pod may still serve computes even if the operator's last scan got no response from it.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);
@@ -80,7 +80,7 @@ export function whyNoTurn(view: RolloutView): string | undefined {
   return (
     objectionToAny(view) ??
     about(isTerminating, 'is terminating') ??
-    about((pod) => idOf(view, pod) === undefined, 'has not responded') ??
+    about((pod) => idOf(view, pod) === undefined, 'has not responded to the operator') ??
     about((pod) => !isReady(pod) && view.rolloutStates.get(pod) !== 'Outdated', 'is not ready') ??
     about(
       (pod) => isNeeded(pod) && !isVerified(view, pod),

@@ -7,9 +7,9 @@ export type RolloutState =
   /** The pod is up to date, but has not been ready for `minReadySeconds` yet. */
   | 'Unproven'
   | 'Outdated'
-  /** The pod is outdated, but its workload leaves the restart to a person. */
+  /** The pod is outdated, but its StatefulSet has the update strategy `OnDelete`, so a person has to restart the pod. */
   | 'OnDelete'
-  /** The workload's controller has not processed the last change yet. */
+  /** Kubernetes has not yet processed the last change of the pod's StatefulSet or Deployment. */
   | 'Pending'
   /** The pod is being removed because its workload was scaled down, or the pod has no StatefulSet or Deployment. */
   | 'Released'
@@ -50,8 +50,8 @@ export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: num
 }
 
 /**
- * Whether the StatefulSet would create this pod again from the old template. That can happen if its `updateStrategy` has the type
- * `RollingUpdate` but no `rollingUpdate` block. While N outdated pods are left, Kubernetes then uses the old template for the N lowest
+ * Whether the StatefulSet would create this pod again from the old template. That can happen if the StatefulSet's `updateStrategy` has the
+ * type `RollingUpdate` but no `rollingUpdate` block. While N outdated pods are left, Kubernetes then uses the old template for the N lowest
  * ordinals.
  */
 export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {

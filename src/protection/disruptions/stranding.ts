@@ -18,7 +18,7 @@ interface Obstacle extends Objection {
 }
 
 const KEEP_VOLUME: Advice = {
-  text: 'To keep its volume, bind a new claim to it (docs/guides/dead-nodes.md#keeping-the-volume-of-a-deleted-claim)',
+  text: 'To keep the volume of that PVC, bind a new claim to it (docs/guides/dead-nodes.md#keeping-the-volume-of-a-deleted-claim)',
 };
 
 /**
@@ -43,8 +43,8 @@ export function whyOutOfOrder({ pods, owners }: NextPodView, pod: Pod): Objectio
 }
 
 /**
- * The pod that would replace this one, as the scheduler would see it: after admission has added tolerations, selectors
- * and requests.
+ * The pod that would replace `pod`, in the form that the scheduler would see: with the tolerations, node selectors and resource requests
+ * that admission controllers add.
  */
 function scheduledNextPod(view: NextPodView, pod: Pod): Pod {
   const { admission } = rehearsalOf(view, pod) ?? {};

@@ -45,8 +45,8 @@ export async function takeTurn(
 
 /**
  * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or no pods if somebody else took
- * the lock first. The lock covers only the group's first pod. That is enough, because once the first pod is terminating, the rules in
- * gate.ts let nobody else remove a pod.
+ * the lock first. The lock holds other removals back only until the group's first pod is terminating. That is enough, because once the
+ * first pod is terminating, the rules in gate.ts let nobody else remove a pod.
  *
  * The lock is an annotation on the cluster's pod whose name sorts first. The write succeeds only if that pod is unchanged since the caller
  * read it. So of two simultaneous callers, only one gets the lock.

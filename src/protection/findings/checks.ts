@@ -43,8 +43,7 @@ export function runChecks(all: Evidence): Finding[] {
   const found = [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap(
     (check) => check(evidence),
   );
-  // Unlike the checks above, this one includes terminating pods, because a pod on a dead node stays terminating for
-  // ever.
+  // Unlike the checks above, `checkUnidentified` includes terminating pods, because a pod on a dead node stays terminating for ever.
   return [...found, ...checkUnidentified(all)];
 }
 
@@ -82,7 +81,7 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const cause =
     first === undefined
       ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may evict a safekeeper that timelines need.`
-      : `PodDisruptionBudget ${first.metadata.name} is used instead of the operator's own budget, and counts a ready pod with an empty disk as healthy.`;
+      : `PodDisruptionBudget ${first.metadata.name} is used instead of the operator's own budget, but counts a ready pod as healthy even if its disk is empty.`;
   const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
   const message = `${cause} The webhook does not guard evictions either${why}, so the operator repairs no pod.`;
   const other =
@@ -147,7 +146,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
         finding('DataVolumeUnknown', `Cannot determine the data volume of ${names}.`, {
-          text: 'Give the container the name safekeeper, and --datadir with an absolute path. If its mount has a subPathExpr, define those variables directly in its env',
+          text: 'Name the container safekeeper, and pass it --datadir with an absolute path. If the volume mount has a subPathExpr, define the variables that it uses directly in the container env',
         }),
     ),
     ...findingFor(
@@ -202,7 +201,7 @@ function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
       (names) =>
         finding(
           'NoPeerToken',
-          `Safekeepers require tokens, but there is no --auth-token-path in ${names}: they cannot pull from each other.`,
+          `Safekeepers require tokens, but there is no --auth-token-path in ${names}, so the safekeepers cannot pull from each other.`,
           fix,
         ),
     ),
@@ -225,7 +224,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
   // Report nothing if `restore` can stream the WAL from another safekeeper, because the limit on the number of segments does not apply to
   // streaming.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
-  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks. A copy to another safekeeper has to include them, and fails above ${limits.snapshotSegmentCountMax}.`;
+  const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks. A copy to another safekeeper has to include them, and fails if there are more than ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';
   const advice = hasRestore
     ? [
@@ -257,7 +256,7 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Surging'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the Deployment may run several pods, even with maxSurge 0.`,
+        `Rollouts of ${names} are not guarded: the Deployment may run several pods at once, even with maxSurge 0.`,
         { text: 'Give each Deployment one replica and the strategy Recreate' },
       ),
     ),

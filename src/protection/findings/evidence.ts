@@ -16,12 +16,12 @@ export interface Registration {
 export interface Evidence extends RolloutView {
   readonly surveys: ReadonlyMap<number, Survey>;
   readonly zones: Zones;
-  /** Messages about addresses that respond with the same safekeeper id. */
+  /** Messages that each say that several addresses have responded with one and the same safekeeper id. */
   readonly conflicts: readonly string[];
   /** Whether an administrator has allowed the operator to change the pods. */
   readonly mayChange?: boolean | undefined;
   readonly guard?: GuardPolicyState | undefined;
-  /** UIDs of the pods whose `restore` has responded. */
+  /** The UIDs of the pods whose `restore` container has responded to one of the operator's scans. */
   readonly restoring?: ReadonlySet<string> | undefined;
   /** Why a controller could not create a new pod after the operator evicted one. */
   readonly refusedCreation?: string | undefined;
@@ -33,7 +33,7 @@ export interface Evidence extends RolloutView {
   readonly registration?: Registration | undefined;
   /**
    * Whether the API server asks our webhook about evictions. Absent if the operator's own PodDisruptionBudget guards evictions, because the
-   * webhook is then not needed for that.
+   * webhook then need not check evictions.
    */
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;

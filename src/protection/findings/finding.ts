@@ -66,7 +66,7 @@ export interface Finding extends Alarm {
 export const APPLY_MANIFESTS: Advice = { text: 'Run', action: { kind: 'Protect' }, rest: '' };
 export const APPLY_PATCHES: Advice = { text: 'Apply what', action: { kind: 'PrintPatches' }, rest: ' prints' };
 
-/** The command in backticks, for the notes of `check`. */
+/** Formats the action as a shell command in backticks, for the notes that `check` prints. */
 export function command({ name, namespace }: Named, action: Action): string {
   return `\`${commandOf(action, { namespace, cluster: name })}\``;
 }
@@ -106,7 +106,7 @@ export function sortFindings(findings: readonly Finding[]): Finding[] {
   return FINDING_REASONS.flatMap((reason) => findings.filter((each) => each.reason === reason));
 }
 
-/** The condition `Protected`. `findings` must be sorted, because the first one gives the reason. */
+/** The condition `Protected`. `findings` must be sorted, because the first finding becomes the condition's `reason`. */
 export function protectedCondition(
   { findings, accepted = [] }: Pick<ProtectionStatus, 'findings' | 'accepted'>,
   { name, namespace }: Named,

@@ -34,8 +34,8 @@ export function checkNextPods(evidence: Evidence): Finding[] {
 }
 
 /**
- * Whether the safekeepers need `restore`. They do not if all timelines have membership generations: an empty safekeeper then does no harm,
- * and the operator restores its replicas.
+ * Whether the safekeepers need `restore`. They do not need it if all timelines have membership generations: a safekeeper that starts on an
+ * empty disk then does no harm, and the operator restores its replicas.
  */
 function needsRestore({ surveys }: Evidence): 'NoGenerations' | 'Unknown' | 'No' {
   const read = [...surveys.values()].flatMap(({ timelines }) =>
@@ -211,7 +211,7 @@ function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
   const message = `The next pod of ${of} would not start: ${missingReference} does not exist.`;
   return [
     finding('PodWouldNotStart', message, {
-      text: `Create it in namespace ${namespace}, or take it out of the pod template`,
+      text: `Create what is missing in namespace ${namespace}, or remove the reference from the pod template`,
     }),
   ];
 }
@@ -219,8 +219,12 @@ function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
 function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
   const { of, unreadReference } = rehearsals.find((each) => each.unreadReference !== undefined) ?? {};
   if (unreadReference === undefined) return [];
-  const message = `Cannot check that ${unreadReference} exists, which the next pod of ${of} needs.`;
-  return [finding('Undetermined', message, { text: "Grant the operator's service account the permission to get it" })];
+  const message = `Cannot check that ${unreadReference} exists. The next pod of ${of} needs it.`;
+  return [
+    finding('Undetermined', message, {
+      text: "Grant the operator's service account the permission to get that object",
+    }),
+  ];
 }
 
 /**
@@ -307,8 +311,9 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. Problems that `restore` has reported on a dead node are ignored, because it cannot run there again
- * to clear them. A finding about them would last for ever, and keep the safekeeper from getting a new volume.
+ * The pods that are not on a dead node. A problem that `restore` has reported on a dead node is ignored, because `restore` cannot run there
+ * again to show that the problem is fixed. A finding about that problem would last for ever, and keep the safekeeper from getting a new
+ * volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =
@@ -324,7 +329,7 @@ function checkStarts(evidence: Evidence): Finding[] {
     const whose = `The restore container of ${namePods([pod])}`;
     if (problem !== undefined)
       return finding('RestoreMisconfigured', `${whose} would be unable to refill a lost disk: ${problem}.`, [
-        { text: 'Correct that' },
+        { text: 'Correct that problem' },
         restartOne(evidence, 'Then restart the pod', [pod]),
       ]);
     const startedAtMs = Date.parse(
@@ -344,7 +349,7 @@ function checkStarts(evidence: Evidence): Finding[] {
       `${whose} could not reach ${missed.url}, although that pod was ready: ${missed.problem}.`,
       [
         {
-          text: 'Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports',
+          text: 'Let init containers reach the safekeepers: with a service mesh, use native sidecars, or exempt the safekeeper ports from the mesh',
         },
         restartOne(evidence, 'Then restart the pod', [pod]),
       ],
@@ -371,7 +376,13 @@ function checkProof(evidence: Evidence): Finding[] {
         : [];
     const later = { text: 'This can be tested only once there is a timeline' };
     const fix = isNewCluster(evidence) ? later : [...own, restart()];
-    return [finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix)];
+    return [
+      finding(
+        'Undetermined',
+        "No start has shown yet that a pod's restore container can reach the other safekeepers.",
+        fix,
+      ),
+    ];
   }
   if (!isInjected || operator === undefined) return [];
   const image = admittedImage(rehearsals, operator.image);

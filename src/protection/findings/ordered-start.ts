@@ -7,12 +7,12 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
  * Reports `restore` containers from before release 0.2.0 in an OrderedReady StatefulSet. Such a container ignores the roster's field
- * `startsLater`, and so would wait for the pods with higher ordinals. That is a deadlock, because the StatefulSet creates those pods only
- * after the waiting pod is ready.
+ * `startsLater`, which marks the pods with higher ordinals, and so would wait for those pods. That is a deadlock, because the StatefulSet
+ * creates those pods only after the waiting pod is ready.
  *
  * The operator could avoid the wait by saying in the roster that the later pods have no timelines. But `restore` of release 0.1.0 would
- * then start the safekeeper on an empty disk without sealing its replicas. Release 0.1.1 would not, but the operator cannot tell the two
- * releases apart.
+ * then start the safekeeper on an empty disk without sealing its replicas. `restore` of release 0.1.1 does not have that fault, but the
+ * operator cannot tell the two releases apart.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

@@ -6,7 +6,7 @@ import { type Survey, survey } from './survey.ts';
 const RETRY_MS = 60_000;
 /**
  * How much each timeline adds to the pause between two requests for a safekeeper's settings and timelines. The pause grows with the number
- * of timelines because the response does, by about 1.5 KiB for each.
+ * of timelines because each timeline adds about 1.5 KiB to the response.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 

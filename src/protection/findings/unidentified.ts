@@ -6,7 +6,7 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Advice } from '../../domain/advice.ts';
 
-/** A pod counts as down only after this time. Until then it may be starting. */
+/** A pod counts as down only after it has not been ready for this long. Until then it may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
 /** The most pods that the finding names. Its advice has one command for each pod, and the length of that advice is limited. */
 const PODS_SHOWN = 3;
@@ -35,7 +35,9 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
 function askForId(pod: Pod): Advice {
   const [{ name }, id] = [pod.metadata, declaredId(pod)];
   const how = id === undefined ? ', with its --id in place of ID' : '';
-  const why = isInRestore(pod) ? 'Its restore container needs the id, so' : 'To get advice on its node and its volume,';
+  const why = isInRestore(pod)
+    ? 'The restore container needs the id, so'
+    : "To get advice on the pod's node and volume,";
   return {
     text: `${why} say which safekeeper runs in pod ${name}${how}`,
     action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },

@@ -7,8 +7,8 @@ import type { KubeObject, ObjectName, OwnerReference, ResourceType } from '../..
 import { unlessMissing } from '../api-calls.ts';
 import { KEEP, type StandingInjections } from './standing-injection.ts';
 
-// Manages the operator's single MutatingAdmissionPolicy and the policy's binding. The webhook's configuration owns both objects, and all
-// three have the same name.
+// Manages the operator's single MutatingAdmissionPolicy and the policy's binding. The operator's MutatingWebhookConfiguration is the
+// Kubernetes owner of the policy and of the binding. All three objects have the same name.
 
 interface Mutation {
   readonly patchType: string;
@@ -33,7 +33,10 @@ const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
  * safekeepers, in clusters of three.
  */
 const POLICY_BYTES_MAX = 512 * 1024;
-/** Matches the comment in the first line of each of the policy's CEL expressions. It names the expression's cluster and safekeeper. */
+/**
+ * Matches the comment in the first line of each of the policy's CEL expressions. That comment names the cluster and the safekeeper that the
+ * expression is for.
+ */
 const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
 const APPLY = { fieldManager: MANAGED_BY, force: true };
 

@@ -6,16 +6,16 @@ import { listIfPossible, unlessMissing } from '../api-calls.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { WakeUps } from '../wake-ups.ts';
 
-/** How long it may take, after the webhook is back, until its Service routes requests to it. */
+/** After the webhook is back up, its Service may need this long to route requests to the webhook again. */
 const RETURN_MS = 120_000;
 const INTERVAL_MS = 5_000;
 
 type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatchStatus'> };
 
 /**
- * Makes workloads create their missing pods at once when the webhook is back. A controller whose pod was refused
- * doubles its delay at each retry, up to 17 minutes. Any change of the workload ends that delay, so this class writes
- * an annotation on workloads that lack pods.
+ * Makes StatefulSets and ReplicaSets create their missing pods as soon as the webhook is back up. While the webhook is down, the API server
+ * may refuse to create their pods. Their controllers then double the delay before each retry, up to 17 minutes. Any change of the workload
+ * ends that delay, so this class writes an annotation on workloads that lack pods.
  */
 export class HeldWorkloads {
   private readonly options: Options;

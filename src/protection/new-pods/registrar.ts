@@ -27,12 +27,12 @@ export interface RegistrarOptions extends WakeUps {
   readonly log: Logger;
 }
 
-/** The result of the last attempt to register each wanted entry of the webhook. */
+/** For each kind of request that the webhook should get (`inject`, `evict`), the result of the last attempt to register the webhook. */
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
 /**
- * How often the operator checks whether Kubernetes has mutating policies, and in which version. Only an upgrade of
- * Kubernetes changes that.
+ * How often the operator checks whether Kubernetes has mutating policies, and in which version. The answer changes only when Kubernetes is
+ * upgraded.
  */
 const POLICY_RECHECK_MS = 60 * 60_000;
 
@@ -129,8 +129,9 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Clean up the admission policy first, and the webhook's configuration last. The order matters if the operator crashes in between. The
-  // next operator looks for leftovers only in the webhook's configuration, so the cluster's entries must stay there until the rest is gone.
+  // Clean up the admission policy first, and the webhook's configuration last. The order matters if the operator crashes in between. After
+  // a restart, the operator looks for deleted clusters in the webhook's configuration, but not in the policy. So the cluster's entries must
+  // stay in that configuration until the policy is cleaned up.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

@@ -18,8 +18,8 @@ import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '
 // next pod, as the webhook would. The API server evaluates the expressions itself, so they work while no operator runs.
 
 /**
- * The admission policy's expression for each safekeeper id. The value `Keep` means that the expression which is already in the policy
- * stays, for example because the safekeeper has no pod during a shutdown.
+ * The admission policy's expression for each safekeeper id. The value `Keep` leaves the safekeeper's current expression in the policy
+ * unchanged, for example because the safekeeper has no pod during a shutdown.
  */
 export type StandingInjections = ReadonlyMap<number, string>;
 

@@ -81,7 +81,7 @@ export class DeadNodes {
   private readonly recent;
   /**
    * Monotonic time at which the operator decided on a new volume. Before it deletes the old claim, the operator reads the other
-   * safekeepers' timelines again, and only reads after this time count.
+   * safekeepers' timelines again, and relies only on reads that were made after this time.
    */
   private decidedAtMs: number;
 
@@ -292,7 +292,7 @@ interface Advance {
   readonly removal?: PodEvent;
 }
 
-/** The outage to work on next. A node that is down comes before a cordoned one. */
+/** The outage that the operator handles next. An outage whose node is down takes priority over one whose node is only cordoned. */
 function nextOutage(view: ClusterView, outages: readonly Outage[], decided: NewDisk | undefined): Outage | undefined {
   const open = outages.filter(
     ({ safekeeper }) => (decided?.safekeeper ?? safekeeper) === safekeeper && neededIds(view).includes(safekeeper),
@@ -309,9 +309,9 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * What the status should store after this step in `internal.newDisk`, the decision to replace a safekeeper's volume. The decision stays
- * stored after the replacement has finished, because the limit of one replacement an hour counts from the time of the decision. If the
- * replacement is refused before anything was deleted, the decision is removed, and so does not count toward that limit.
+ * The value of `status.internal.newDisk` after this step. That field stores the decision to replace a safekeeper's volume. The decision
+ * stays stored after the replacement has finished, because the limit of one replacement an hour counts from the time of the decision. If
+ * the replacement is refused before anything was deleted, the decision is removed, and so does not count toward that limit.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

@@ -58,7 +58,7 @@ export interface Surroundings {
 
 /** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
-  /** The cluster and its pods. The caller must read the pods before it reads `claim`. */
+  /** The cluster and its pods. The caller must read the pods from the API server first, and `claim` afterwards. */
   readonly view: ClusterView;
   readonly id: number;
   readonly claim: Claim | undefined;
@@ -74,7 +74,7 @@ export interface DiskFacts extends Surroundings {
    * `acceptedFindings` allows that.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
-  /** Set if a person gives the disk up, although timelines need it. */
+  /** Set if a person has agreed to discard the disk, although it may have the last copy of some commits. */
   readonly acceptsLoss?: boolean | undefined;
   readonly nowMs: number;
 }
@@ -102,7 +102,7 @@ export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined 
 
 /**
  * The earliest time at which the safekeeper's pod could have started: when its node came back or when the pod was created, whichever is
- * later. NaN while the node is down.
+ * later. NaN while the safekeeper's node is down.
  */
 export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
   const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);
@@ -163,8 +163,8 @@ export async function readSurroundings(
 }
 
 /**
- * A sample of the nodes that alternates between zones, and between nodes with and without a free volume. Taking the
- * first nodes by name would often give only one zone or pool.
+ * A sample of the nodes that alternates between zones, and between nodes with and without a free volume. If the first nodes in alphabetical
+ * order were taken instead, they would often all be in one zone or node pool.
  */
 function sampleOf(nodes: readonly Node[], volumes: readonly PersistentVolume[]): Node[] {
   const free = volumes.filter(({ spec }) => spec?.claimRef?.uid === undefined);

@@ -11,7 +11,7 @@ import { claimNameOf, readDisk } from './facts.ts';
 
 // Keeps Kubernetes from evicting safekeeper pods from dead nodes. Kubernetes gives a dead node one of the taints below, and evicts its pods
 // five minutes later. An `OrderedReady` StatefulSet creates an evicted pod again only when all pods with lower ordinals are ready. So if
-// the nodes of sk-0 and sk-1 die and only that of sk-1 returns, sk-1 would get no pod, although its disk is intact.
+// the nodes of sk-0 and sk-1 die and only sk-1's node returns, sk-1 would get no pod, although its disk is intact.
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 
@@ -49,8 +49,8 @@ export class PodKeeper {
   }
 
   /**
-   * Makes the pod tolerate a dead node without a time limit. Kubernetes allows adding tolerations to an existing pod,
-   * and changing the times of those that it has.
+   * Makes the pod tolerate a dead node without a time limit. Kubernetes allows adding tolerations to an existing pod, and changing
+   * `tolerationSeconds` in the pod's existing tolerations.
    */
   private async tolerate({ metadata, spec }: Pod, signal: AbortSignal): Promise<void> {
     const own = spec.tolerations ?? [];
@@ -66,7 +66,7 @@ export class PodKeeper {
     ];
     const patch = { metadata: { resourceVersion: metadata.resourceVersion }, spec: { tolerations } };
     await this.client.mergePatch(PODS, metadata, patch, signal).catch((error: unknown) => {
-      // Ignore that the pod was changed or deleted in the meantime, because that event triggers another reconcile.
+      // Ignore the error if the pod was changed or deleted in the meantime, because the change or deletion triggers another reconcile.
       if (!(error instanceof KubeApiError && [404, 409].includes(error.code))) throw error;
     });
   }

@@ -12,8 +12,9 @@ import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeByNames, placeNextPod } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). Each step follows from the
-// stored decision and the current objects, so the operator or a command can continue after a crash.
+// Plans a new volume for a safekeeper ("A node that is gone" in docs/internals/starts.md). The decision to replace the volume is stored in
+// the SafekeeperCluster. Each step is derived from that decision and from the current pod, claim and volume, so the operator or
+// `repair --new-disk` can continue after a crash.
 
 /** Why a safekeeper gets no new volume. `why` is the message. `reason` is set only for the objections that callers need to recognize. */
 interface Objection {
@@ -70,8 +71,8 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
-  // First delete a pod that has no node yet and is unfit for the empty volume, for example because it lacks `restore`.
-  // Deleting the old claim would not remove such a pod, and it would then start on the new volume.
+  // Before deleting the claim, delete any unscheduled pod that must not start on the new, empty volume, for example a pod without
+  // `restore`. Such a pod would survive the deletion of the old claim, and would then start on the new volume.
   const unfit = unfitPod(facts, decided);
   if (unfit !== undefined) return deletePod(facts, unfit);
   if (isIntact) return { kind: 'DeleteClaim', claim };
@@ -120,7 +121,7 @@ export function dueAtMs({ view, outage, operator }: DiskFacts): number {
     : Math.max(dueMs, startableSinceMs(view, outage) + Math.max(delayMs, MOUNT_TIMEOUT_MS));
 }
 
-/** The steps after the old claim is gone. */
+/** Plans the next step of the replacement once the old claim has been deleted. */
 function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   if (hasOldVolume(facts)) return { kind: 'Done' };
   const users = usersOf(facts, decided);
@@ -154,7 +155,7 @@ export function hasOldVolume({ claim, decided }: DiskFacts): boolean {
 }
 
 function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Claim): string | undefined {
-  if (isReplaced(view, id)) return `safekeeper ${id} is replaced by another one`;
+  if (isReplaced(view, id)) return `safekeeper ${id} is replaced by another one (spec.replace)`;
   const sharing = [...view.pods.filter((other) => idOf(view, other) !== id), ...foreign].find((other) =>
     usesClaim(other, name),
   );
@@ -162,8 +163,9 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 }
 
 /**
- * Why the replacement has to wait: another safekeeper has just got a new volume, and its new pod is not scheduled yet. A new pod avoids
- * only the nodes that other safekeepers are on when it is created, so the two new pods could end up on the same node.
+ * Why the replacement has to wait: another safekeeper has just got a new volume, and its new pod is not scheduled yet. The nodes that a new
+ * pod must avoid are fixed when that pod is created. They cannot include the future node of an unscheduled pod, so the two new pods could
+ * end up on the same node.
  */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
@@ -172,16 +174,20 @@ function whyNotYet(facts: DiskFacts): string | undefined {
   );
   return waiting === undefined
     ? undefined
-    : `pod ${waiting.metadata.name} also has a new disk and no node yet, so it and this safekeeper's new pod could land on one node`;
+    : `pod ${waiting.metadata.name} is also getting a new disk and has no node yet, so this safekeeper's new pod could end up on the same node as that pod`;
 }
 
-/** Why the disk is still needed, or could not be refilled. It is checked again before each deletion. */
+/**
+ * Why the safekeeper has to keep its old disk: timelines still need the data on that disk, `restore` could not refill a new disk, or
+ * gate.ts forbids removing the pod. `planNewDisk` calls this function when it decides on the replacement, and again before it deletes the
+ * old claim or the old pod.
+ */
 function whyNeeded({ view, id, decided, acceptsLoss, nextPodProblem, nowMs }: DiskFacts): Objection | undefined {
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // `blockersOf` (gate.ts) also checks whether timelines need the disk, and whether the new pod would be refilled. Both are checked here
-  // too, because `blockersOf` needs an existing pod, and the safekeeper may have none.
+  // `blockersOf` (gate.ts) also checks whether timelines need the disk, and whether the new pod would be refilled. This function repeats
+  // both checks, because `blockersOf` needs an existing pod, and the safekeeper may have none.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(nextPodProblem) ??
@@ -205,8 +211,8 @@ function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefin
 }
 
 /**
- * Why the safekeeper's old process may still be running. Only the node's kubelet can confirm that the process has ended. That the Node is
- * NotReady or deleted does not prove it.
+ * Why the safekeeper's old process may still be running. Only the node's kubelet can confirm that the process has ended. A Node object that
+ * is NotReady or deleted does not prove that the process has ended.
  */
 function whyAlive(facts: DiskFacts): Objection | undefined {
   const { view, id, outage } = facts;
@@ -231,9 +237,10 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
   return why === undefined ? undefined : { why, reason };
 }
 
-/** Why the claim may not be deleted now: a condition of the decision for a new volume no longer holds. */
+/** Why the claim may not be deleted although its replacement was decided: a condition that held at the time of the decision has changed. */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
-  // Check that some node can take the new pod. Skip this check while the safekeeper has no pod, because the new pod's spec is then unknown.
+  // Check that the new pod can be scheduled on some node. Skip this check while the safekeeper has no pod, because the new pod's spec is
+  // then unknown.
   const placement = facts.next === undefined ? undefined : placeNextPod(facts, claim);
   return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
@@ -264,10 +271,11 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 
 /**
  * Whether an upgrade of the nodes is waiting for this safekeeper. All of the following must hold:
- * - This safekeeper's node was drained. That alone may be maintenance, after which the pod returns to the node.
+ * - This safekeeper's node was drained. This alone does not prove an upgrade: the node may be under maintenance, and the pod may return to
+ *   it.
  * - Another safekeeper's node is cordoned too. The drain of that second node waits until this safekeeper runs again, and after a timeout
  *   may remove the other safekeeper's pod despite the PodDisruptionBudget.
- * - There is a new node, or an autoscaler that can add a node. This tells an upgrade from maintenance on two nodes.
+ * - There is a new node, or an autoscaler that can add a node. This condition distinguishes an upgrade from maintenance on two nodes.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -312,7 +320,7 @@ function whyTooSoon(facts: DiskFacts): string | undefined {
   );
   return last === undefined
     ? undefined
-    : `the operator replaces at most one volume an hour, and the last one was at ${last.decidedAt}`;
+    : `the operator replaces at most one volume an hour, and the last replacement was at ${last.decidedAt}`;
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {

@@ -6,7 +6,10 @@ import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
-/** Why the new pod might not refill its empty disk. This is the check of `repair --new-disk`, which uses the cluster's findings. */
+/**
+ * Why the new pod might not refill its empty disk. The command `repair --new-disk` calls this function, which relies on the findings in the
+ * cluster's status.
+ */
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;

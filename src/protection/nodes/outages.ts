@@ -16,7 +16,7 @@ import { unlessForbidden } from '../api-calls.ts';
 
 export interface OutagesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'get' | 'list'>;
-  /** Aborts the running probes for signs of life. */
+  /** Aborts the requests that look for signs that an unresponsive safekeeper still runs. */
   readonly stop: AbortSignal;
 }
 
@@ -165,7 +165,7 @@ function hasAddress(pod: Pod | undefined): pod is Pod & { readonly status: { rea
   return pod?.status?.podIP !== undefined;
 }
 
-/** Where the pod runs. The URL has its IP address, because DNS drops the name of a pod that is not ready. */
+/** Where the pod runs. The URL contains the pod's IP address, because DNS drops the name of a pod that is not ready. */
 function placeOf({ spec: { source }, namespace }: ClusterView, safekeeper: number, pod: Pod): Place {
   const url = source.kind === 'pods' ? urlOf(pod, namespace, { ...source.pods, host: undefined }) : undefined;
   return { safekeeper, podUid: pod.metadata.uid, node: pod.spec.nodeName, url };

@@ -51,8 +51,8 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
 }
 
 /**
- * A CEL expression that allows a change of one field only. It names the allowed field instead of the forbidden ones, so
- * that fields of later Kubernetes versions are protected too.
+ * CEL conditions that hold if no field in `part` of the object has changed, except the field `exception`. They name the allowed field
+ * instead of the forbidden ones, so that they also protect fields that later Kubernetes versions add.
  */
 function unchanged(part: string, exception: string): string[] {
   const within = (one: string, other: string) =>

@@ -24,7 +24,9 @@ export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
 
 export interface NoPlace {
   readonly why: string;
-  /** The finding that the new pod would cause. A person can add it to `acceptedFindings` to get the new volume anyway. */
+  /**
+   * The finding that the new pod's placement would cause. A person can add this finding to `acceptedFindings` to get the new volume anyway.
+   */
   readonly finding?: 'MajorityOnOneNode' | 'MajorityInOneZone';
 }
 
@@ -56,7 +58,8 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
     return ok(facts.autoscaler === 'Karpenter' ? forAutoscalers(facts, placement) : placement);
   if (canSteer && mayAwaitNode(facts, claim))
     return ok(facts.autoscaler === 'ClusterAutoscaler' ? placement : forAutoscalers(facts, placement));
-  if (fitting.length === 0) return err({ why: 'no ready node can take both the new pod and a new volume. Add a node' });
+  if (fitting.length === 0)
+    return err({ why: 'no ready node can take the new pod and also provide a new volume for it. Add a node' });
   const reachable = isFirstToBind ? facts.nodes.filter((node) => hasVolume(facts, claim, node)) : fitting;
   const wrong = reachable.find((node) => !isFree(node) || !fitting.includes(node));
   if (wrong === undefined) return ok(ANYWHERE);
@@ -66,7 +69,7 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
   const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
-    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod cannot run, or would share a node or zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
+    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod either cannot run, or would share a node or a zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
     : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
   return err({ why, finding: reason });
 }
@@ -74,9 +77,10 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
 /**
  * Replaces a pending pod's topology spread constraint with a list of nodes to avoid. Returns undefined if the constraint can stay.
  *
- * The constraint fails when another safekeeper has lost its pod: that safekeeper's node then looks free, so the scheduler may keep choosing
- * it, and our webhook refuses that choice each time (claim-guard.ts). The constraint is replaced only once a suitable node is free, because
- * Karpenter adds no node for a pod whose affinity names nodes.
+ * The constraint is meant to keep the pod off the other safekeepers' nodes, but it counts only existing pods. If another safekeeper has
+ * lost its pod, that safekeeper's node looks free. The scheduler may then keep choosing that node, and our webhook refuses the choice each
+ * time (claim-guard.ts). The constraint is replaced only once a suitable node is free, because Karpenter adds no node for a pod whose
+ * affinity names nodes.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -112,7 +116,7 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
  * - There is an autoscaler. An autoscaler adds no node as long as the old claim ties the pod to the old node.
  * - The old node is known to be gone, so its disk will not return.
  *
- * Always false if the spec accepts `MajorityOnOneNode`, because the user then wants an existing node to be used.
+ * Always false if the spec accepts `MajorityOnOneNode`, because the user then prefers sharing an existing node to waiting for a new one.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;

@@ -29,7 +29,7 @@ export interface OutageFacts {
 
 type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
-/** What the advice for one outage needs to know about the other outages. */
+/** The facts about the other safekeepers' outages that affect the advice for one outage. */
 interface Others {
   readonly mayGiveUp: boolean;
   /** Safekeepers whose nodes may come back by themselves. */
@@ -40,8 +40,8 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds to each outage what a person should do about it. Giving up a disk is advised for only one safekeeper at a time, because any other
- * disk may still return and bring the missing commits back.
+ * Adds to each outage what a person should do about it. Giving up a disk is advised for only one safekeeper at a time, because the disk of
+ * another safekeeper may still return, and may contain the missing commits.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -49,8 +49,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // If several disks could be given up, advise giving up only one: the first disk whose pod would really be created again. An
-  // `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
+  // If several disks could be given up, advise giving up only one: the first disk whose pod would be created again after its deletion. Not
+  // every pod would be, because an `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -120,7 +120,7 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    // A pod that has been in `restore` for a while is stuck too: it is waiting for the dead peer.
+    // A pod whose `restore` is still running after `SETTLING_MS` also counts as stuck: `restore` is waiting for a safekeeper that is down.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;
   };
@@ -138,7 +138,10 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   return (areSeveralDown || isLost || isRepairHeld) && !isRejoining && absent.every(isStuck);
 }
 
-/** Whether this safekeeper's pod keeps its StatefulSet from creating another one. The operator may never have seen that other safekeeper. */
+/**
+ * Whether an `OrderedReady` StatefulSet waits for this safekeeper's pod before it creates another safekeeper's pod. The operator may never
+ * have seen that other safekeeper.
+ */
 function holdsBackPod(view: Evidence, id: number): boolean {
   return podsOf(view, id).some((pod) => holdsBackAnother(pod, view.pods, view.owners.get(pod)?.workload));
 }
@@ -192,8 +195,8 @@ function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage)
 }
 
 /**
- * Whether the pod has a network volume, and so could move from its NotReady node to another node. For that, somebody has to taint the node
- * as out of service, because the volume stays attached to the node until then.
+ * Whether the pod has a network volume, and so could move from its NotReady node to another node. Before the pod can move, somebody has to
+ * taint the old node as out of service, because the volume stays attached to that node until then.
  */
 function canMove({ outage, disk, surroundings }: OutageFacts): boolean {
   const spec = disk?.volume?.spec;

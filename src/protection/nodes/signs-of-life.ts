@@ -5,12 +5,18 @@ import { isProbed } from '../../domain/recovery/horizon-probe.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
 
-/** The result of looking for signs of life. `Unclear` means that a peer could not be asked. */
+/**
+ * The result of looking for signs that a safekeeper still runs. `Unclear` means that no sign was found, but a request to another safekeeper
+ * failed.
+ */
 export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: 'Alive'; readonly sign: string };
 
 /** How many timelines are read in one search for signs that a safekeeper still runs. Successive searches cycle through all timelines. */
 export const SAMPLE_SIZE = 16;
-/** Each timeline is read twice, this long apart. If its `peer_horizon_lsn` has advanced, all its members are still acknowledging WAL. */
+/**
+ * Each timeline is read twice, this long apart. If the timeline's `peer_horizon_lsn` has advanced in between, all its members are still
+ * acknowledging WAL.
+ */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
 
@@ -55,16 +61,16 @@ export async function listenFor(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,
     )
   )
-    return { kind: 'Alive', sign: 'it acknowledges WAL of a compute' };
+    return { kind: 'Alive', sign: 'it acknowledges WAL that a compute sends' };
   if (after.some((status) => status?.peers.some((peer) => Number(peer.id) === id) === true))
-    return { kind: 'Alive', sign: 'its peers hear from it' };
+    return { kind: 'Alive', sign: 'other safekeepers receive its messages through the storage broker' };
   return { kind: [...before, ...after].includes(undefined) ? 'Unclear' : 'Silent' };
 }
 
 /**
  * Looks for a sign of life at the safekeeper's old address. Any response counts, unless the response names another safekeeper id. Even a
- * certificate error counts. The request goes to an IP address, so a live safekeeper causes that error if its certificate names only its
- * host.
+ * certificate error counts: the request goes to an IP address, so a running safekeeper causes that error if its certificate has only its
+ * host name.
  */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);

@@ -1,7 +1,7 @@
 import { isReady, isTerminating, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 
-// Infers that a pod's volume cannot be mounted, which a pod's status does not say. The sign is that no container
-// starts, because the kubelet mounts all volumes first.
+// Detects that a pod's volume cannot be mounted. The pod's status does not report such a failure. But the kubelet starts containers only
+// after it has mounted all volumes, so the sign of the failure is that none of the pod's containers starts.
 
 /** How long a kubelet waits for a pod's volumes to be mounted, before it reports the first failure. */
 export const MOUNT_TIMEOUT_MS = 2 * 60_000;

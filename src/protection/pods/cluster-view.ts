@@ -9,7 +9,7 @@ import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
 import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 
-/** A cluster's spec, status and pods. All decisions about the pods are based on this. */
+/** A cluster's spec, status and pods. All decisions about the pods are based on these facts. */
 export interface ClusterView {
   readonly name: string;
   readonly namespace: string;
@@ -44,7 +44,7 @@ export function isWithheldFrom(withheld: Withheld | undefined, id: number | unde
   return withheld !== undefined && (withheld.safekeepers?.some((each) => each === id) ?? true);
 }
 
-/** Whether the cluster needs the permission to change pods. */
+/** Whether the operator needs the permission to change this cluster's pods. */
 export function needsPermission({ spec: { protection }, pods }: ClusterView): boolean {
   return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
 }
@@ -52,7 +52,7 @@ export function needsPermission({ spec: { protection }, pods }: ClusterView): bo
 /**
  * The ids of the safekeepers that timelines depend on. Two kinds of safekeepers are left out:
  * - A safekeeper that does not respond, if it has a successor or was declared gone.
- * - A safekeeper that has no timelines and has lost none, if the cluster has more than three safekeepers.
+ * - A safekeeper that has no replicas, and is not missing any either, if the cluster has more than three safekeepers.
  */
 export function neededIds(view: ClusterView): number[] {
   const { safekeepers = [] } = view.status;

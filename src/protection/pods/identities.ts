@@ -60,8 +60,9 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // A stopped safekeeper loses its stored pod name or claim only if a running safekeeper has just taken that name or claim over. If the
-    // two safekeepers shared it before, both keep it, and `identify` does not use it to derive an id.
+    // A stopped safekeeper loses its stored pod name or claim only if a running safekeeper has just taken that name or claim over. If both
+    // safekeepers already had the same pod name or claim before, both keep it. That name or claim alone is then not enough for `identify`
+    // to derive an id.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -121,7 +122,7 @@ export function withoutSpentDecisions(
   });
 }
 
-/** The replicas to repair, with those that a person has requested first. */
+/** The replicas to repair. The list begins with the replicas whose repair a person has requested in the pod's annotation. */
 function withRequested(badReplicas: readonly string[], pod: Pod | undefined): string[] | undefined {
   const requested = pod?.metadata.annotations?.[podMarks.repair]?.split(',') ?? [];
   const all = new Set([...requested.filter((name) => new RegExp(TIMELINE_FORM.pattern).test(name)), ...badReplicas]);
@@ -136,8 +137,8 @@ function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, '
 }
 
 /**
- * A DNS name of the safekeeper that outlives its pod. The name must be in the pod's own namespace. Otherwise pods that
- * a backup tool has restored into another namespace would reach the original safekeepers.
+ * A DNS name for the safekeeper. The name stays valid when the safekeeper's pod is replaced. The name must be in the pod's own namespace.
+ * Otherwise pods that a backup tool has restored into another namespace would reach the original safekeepers.
  */
 function stableHostOf(pod: Pod, template: string | undefined): string | undefined {
   const { name, namespace = '' } = pod.metadata;
@@ -157,8 +158,9 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
 }
 
 /**
- * Derives the safekeeper's id from its pod. It uses `--id` on the command line. Failing that, it looks in `identities` for a safekeeper
- * that has used the same claim, or the same pod name or Deployment, and returns an id only if exactly one safekeeper matches.
+ * Derives the safekeeper's id from its pod. The id is taken from `--id` on the command line. Without that flag's value, the function looks
+ * in `identities` for a safekeeper that has used the same claim, or the same pod name or Deployment, and returns an id only if exactly one
+ * safekeeper matches.
  */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
   const declared = declaredId(pod);

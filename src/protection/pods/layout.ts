@@ -6,7 +6,8 @@ import { err, ok, type Result } from '../../base/result.ts';
 import { IMAGE_REASONS } from '../../kube/pod-trouble.ts';
 import type { Container, Pod, Volume, VolumeMount } from './pod.ts';
 
-// What a pod's spec says about its safekeeper. Values that a shell script computes are unknown.
+// Reads a safekeeper's settings, such as its id and data directory, from its pod's spec. A value that a start script computes at run time
+// cannot be read from the spec, and counts as unknown.
 
 export interface Layout {
   readonly container: Container;
@@ -78,8 +79,8 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // A shell script may assign another value to $NAME or ${NAME}, so the value in `env` cannot be trusted then. $(NAME) is safe from that,
-    // because Kubernetes expands it before the script runs.
+    // A shell script may assign another value to $NAME or ${NAME}, so the value in `env` cannot be trusted then. A script cannot affect
+    // $(NAME), because Kubernetes expands it before the script runs.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });
@@ -159,7 +160,7 @@ export function isPersistent(layout: Result<Layout, LayoutProblem>): boolean {
   return layout.ok && layout.value.volume?.emptyDir === undefined && layout.value.volume?.ephemeral === undefined;
 }
 
-/** The init container that runs `restore`, injected or written by a person. */
+/** The init container that runs `restore`, whether the operator has added it to the pod, or a person has written it into the pod's spec. */
 export function findRestore({ spec }: Pod): Container | undefined {
   return spec.initContainers?.find(
     (container) => /(^|\s)restore\s/.test(commandOf(container)) && hasFlag(container, '--data-dir'),

@@ -19,12 +19,12 @@ export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
 export const ZONE = 'topology.kubernetes.io/zone';
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 /**
- * Matches the label keys that name a node: Kubernetes' own, and those of drivers such as topology.topolvm.io/node and
- * openebs.io/nodename.
+ * Matches the keys of labels whose value is a node's name: Kubernetes' own keys, and the keys of storage drivers, such as
+ * topology.topolvm.io/node and openebs.io/nodename.
  */
 const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
 
-/** `Cordoned` means that the node is cordoned but still up, so its kubelet reports. */
+/** `Cordoned` means that the node is cordoned but still up: its kubelet still reports to the API server. */
 export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
 
 /** The node's state, and the wall time at which that state began. `sinceMs` is NaN if the Node does not show that time. */
@@ -37,7 +37,7 @@ export function stateOf(node: Node | undefined): { readonly state: NodeState; re
   return { state: node.spec?.unschedulable === true ? 'Cordoned' : 'Ready', sinceMs: Number.NaN };
 }
 
-/** Whether the node's kubelet still reports, so that it would confirm the end of a pod. */
+/** Whether the node's kubelet still reports to the API server, and so could confirm that a deleted pod's processes have ended. */
 export function isUp(node: Node | undefined): boolean {
   return ['Ready', 'Cordoned'].includes(stateOf(node).state);
 }
@@ -46,10 +46,7 @@ export function zoneOf(node: Node | undefined): string | undefined {
   return node?.metadata.labels?.[ZONE];
 }
 
-/**
- * The only node that can mount the volume. Undefined for a volume that can move with its pod, even if only within a
- * zone.
- */
+/** The only node that can mount the volume. Undefined if other nodes can mount the volume too, even if only the nodes of one zone. */
 export function nodeOfVolume(volume: PersistentVolume | undefined, nodes: readonly Node[]): string | undefined {
   const [term, other] = volume?.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const { key = '', values: [value] = [] } =

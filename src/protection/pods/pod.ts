@@ -43,7 +43,7 @@ export function workloadOf({ metadata }: Pod): { readonly kind: string; readonly
   return { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) };
 }
 
-/** Whether a controller creates the pod again, from a template that can be read. */
+/** Whether the pod belongs to a StatefulSet or Deployment, which would create the pod again from a template that the operator can read. */
 export function hasTemplate(pod: Pod): boolean {
   return ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '');
 }
@@ -55,7 +55,9 @@ export function isPinned({ status }: Pod): boolean {
   );
 }
 
-/** The pod's *slot*, a name that it shares with the pod that replaces it: its own name, or that of its Deployment. */
+/**
+ * The pod's *slot*: a name that stays the same when the pod is replaced. It is the Deployment's name if there is one, otherwise the pod's.
+ */
 export function slotOf(pod: Pod): string {
   const workload = workloadOf(pod);
   return workload?.kind === 'Deployment' ? `deployment/${workload.name}` : `pod/${pod.metadata.name}`;

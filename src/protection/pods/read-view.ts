@@ -9,7 +9,7 @@ import { formatSelector } from '../../api/pod-selection.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasEnded, type Pod, PODS } from './pod.ts';
 
-/** The cluster with its current pods. A cluster that lists its safekeepers by URL has none. */
+/** Reads the cluster's current pods, and returns them with its spec and status. If the spec lists safekeepers by URL, there are no pods. */
 export async function readView(
   client: PodLister,
   { metadata: { name, namespace, uid, annotations: marks }, status = {} }: SafekeeperCluster,

@@ -9,7 +9,7 @@ export const USE_WORKLOAD: Advice = {
 };
 
 /**
- * Why the operator never restarts this pod by itself. It restarts only pods that are sure to come back, with their
+ * Why the operator never restarts this pod by itself. The operator restarts only pods that are sure to be created again, with the same
  * disk.
  */
 export function whyNotRestartable(view: ClusterView, pod: Pod): { message: string; advice: Advice } | undefined {
@@ -23,6 +23,8 @@ export function whyNotRestartable(view: ClusterView, pod: Pod): { message: strin
     ? undefined
     : {
         message: "its restore container does not read the operator's annotation, which names the replicas to repair",
-        advice: { text: 'With spec.protection.injectRestore on, take that container out of the pod template' },
+        advice: {
+          text: 'Turn on spec.protection.injectRestore, and then remove the restore container from the pod template',
+        },
       };
 }

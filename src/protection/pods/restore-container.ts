@@ -28,7 +28,7 @@ export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMa
 export const NEON_USER = 1000;
 
 /**
- * Builds the `restore` container and its volume for a pod. `image` must be the operator's own, because the author of a
+ * Builds the `restore` container and its volume for a pod. `image` must be the operator's own image, because the author of a
  * SafekeeperCluster must not be able to choose the image or the command.
  */
 export function injectionFor(view: ClusterView, pod: Pod, image: string): Result<Injection, LayoutProblem> {
@@ -91,7 +91,7 @@ function flagsOf({ source, recovery, storageController }: ClusterSpec): string[]
 }
 
 /**
- * The volume sources with the credentials of `restore`. They are optional, because a missing Secret must not keep a pod
+ * The volume sources with the credentials of `restore`. These sources are marked `optional`, because a missing Secret must not keep a pod
  * with an intact disk from starting.
  */
 function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) {
@@ -106,7 +106,8 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
   ] as const;
   return references.flatMap(([flag, kind, from]) => {
     if (from === undefined) return [];
-    // No key of a ConfigMap can contain "+". So a key of the ledger, which is in the same volume, cannot stand in for a missing credential.
+    // The ledger's ConfigMaps are mounted in the same directory, with one file for each key. A credential's file name contains "+", which
+    // no ConfigMap key may contain. So if a credential is missing, nobody can supply a forged one by adding a key to the ledger.
     const path = `credential+${flag}`;
     return { flag, path, source: { [kind]: { name: from.name, optional: true, items: [{ key: from.key, path }] } } };
   });
@@ -114,8 +115,8 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 
 /**
  * Chooses the user that `restore` runs as, so that the safekeeper can write the restored files. Normally the pod's spec or the kubelet
- * names the safekeeper's user. If neither does, `restore` starts as root, and switches to the owner of the volume's files. Where the
- * security context rules that out, `restore` runs as the user of Neon's image.
+ * names the safekeeper's user. If neither does, `restore` starts as root, and switches to the owner of the volume's files. If the security
+ * context forbids root or drops capabilities, `restore` runs as the user of Neon's image.
  */
 function securityContextOf(
   { spec }: Pod,

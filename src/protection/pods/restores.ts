@@ -5,7 +5,7 @@ import type { Pod } from './pod.ts';
 
 /**
  * Adds the refills that the pods' `restore` containers report to the list `before`. Existing entries are returned as the same objects, so
- * that callers can find the new entries by comparing identity.
+ * that callers can recognize the new entries with `===`.
  */
 export function updateRestores(before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
   const added = pods.flatMap((pod) => {

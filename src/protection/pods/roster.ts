@@ -10,12 +10,12 @@ import { comesAfter, type Workload } from './workloads.ts';
 
 /** Kubernetes' limit for all annotations of an object. */
 const ANNOTATION_BYTES_MAX = 256 * 1024;
-/** Space for annotations that later webhooks, the network plugin and the operator add. */
+/** The bytes that the roster leaves free for annotations which other webhooks, the network plugin and the operator add to the pod later. */
 const RESERVED_BYTES = 16 * 1024;
 
 /**
  * Builds the pod's roster: what its `restore` container needs to know about the cluster. `workload` is the pod's StatefulSet or Deployment.
- * It is absent in calls from the webhook, which does not read workloads.
+ * `workload` is absent in calls from the webhook, which does not read workloads.
  */
 // oxlint-disable-next-line complexity
 export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
@@ -24,8 +24,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // The timelines may have members that the operator has never seen, if it was installed after a safekeeper was lost. There are two signs
-  // of that: a timeline names such a member, or fewer than three safekeepers are known to have had timelines.
+  // The timelines may have members that the operator has never seen, if the operator was installed after a safekeeper was lost. There are
+  // two signs of that: a timeline names such a member, or fewer than three safekeepers are known to have had timelines.
   const hasSeenMembers = !namesUnseenMember(view);
   const hasAllHolders = hasSeenMembers && holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods

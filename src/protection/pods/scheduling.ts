@@ -4,8 +4,8 @@ import type { AsJson } from '../../base/json.ts';
 import { type Node, stateOf } from './nodes.ts';
 import { type Container, hasEnded, type Pod } from './pod.ts';
 
-// Imitates the filters of Kubernetes' scheduler that usually matter for a safekeeper's pod. A pod that passes them may
-// still not be scheduled: host ports, affinity to other pods, preemption and other schedulers are left out.
+// Imitates the filters of Kubernetes' scheduler that usually matter for a safekeeper's pod. A pod that passes these filters may still not
+// be scheduled, because this file ignores host ports, affinity to other pods, preemption and other schedulers.
 
 export type NodeSelector = AsJson<V1NodeSelector>;
 
@@ -15,10 +15,7 @@ export interface Neighbourhood {
   readonly pods: readonly Pod[];
 }
 
-/**
- * Why the scheduler would not put the pod on the node; the text completes "the node …". Undefined if nothing is known
- * against it.
- */
+/** Why the scheduler would not put the pod on the node; the text completes "the node …". Undefined if no obstacle is known. */
 export function whyNotOn(pod: Pod, node: Node, around: Neighbourhood): string | undefined {
   const { state } = stateOf(node);
   if (state !== 'Ready') return `is ${state === 'Cordoned' ? 'cordoned' : 'not ready'}`;
@@ -67,7 +64,7 @@ function tolerates({ spec }: Pod, taint: AsJson<V1Taint>): boolean {
   );
 }
 
-/** The pods on all nodes with this value of the label. */
+/** The pods that run on the nodes whose label `key` has the value `value`. */
 function podsIn(key: string, value: string | undefined, { nodes, pods }: Neighbourhood): Pod[] {
   const inside = nodes.filter(({ metadata }) => value !== undefined && metadata.labels?.[key] === value);
   const names = new Set(inside.map(({ metadata }) => metadata.name));
@@ -116,7 +113,10 @@ function lackingResource(pod: Pod, node: Node, pods: readonly Pod[]): string | u
   );
 }
 
-/** How much of `resource`, named as in a quota, the pod uses. A container without a request uses its limit. */
+/**
+ * How much of `resource` the pod uses. `resource` is a name from a ResourceQuota, such as `requests.cpu`. If a container has no request,
+ * its limit counts instead.
+ */
 export function usageOf({ spec }: Pod, resource: string): number {
   if (resource === 'pods' || resource === 'count/pods') return 1;
   const kind = resource.startsWith('limits.') ? 'limits' : 'requests';

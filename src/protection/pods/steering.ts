@@ -46,8 +46,8 @@ export function usesClaim({ spec }: Pod, name: string): boolean {
 }
 
 /**
- * Whether the pod may start on the new, empty volume: it is a new pod, has `restore`, and avoids the nodes that it
- * should.
+ * Whether the pod may start on the new, empty volume: it is a new pod, has `restore`, and has the scheduling rules that keep it off the
+ * other safekeepers' nodes and zones.
  */
 export function isFitNextPod(pod: Pod, disk: NewDisk): boolean {
   const isSteered = semanticEqual(steered(pod, disk).spec.affinity, pod.spec.affinity);
@@ -56,8 +56,8 @@ export function isFitNextPod(pod: Pod, disk: NewDisk): boolean {
 }
 
 /**
- * The names of the claims that are being replaced by empty ones, until a suitable new pod is scheduled. A pod that uses such a claim must
- * not be created without the webhook, which adds `restore` and the nodes to avoid.
+ * The names of the claims that are being replaced by empty ones. A claim stays in this list until a suitable new pod is scheduled. A pod
+ * that uses such a claim must not be created without the webhook, which adds `restore` and the nodes to avoid.
  */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>

@@ -32,8 +32,8 @@ const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
 
 /**
- * What `restore` needs to read the safekeeper's remote storage. Undefined unless the spec shows an S3 bucket, or a
- * directory on a volume.
+ * What `restore` needs to read the safekeeper's remote storage. Undefined unless the container's spec shows that the remote storage is an
+ * S3 bucket, or a directory on a volume.
  */
 export function storageAccessOf(safekeeper: Container): StorageAccess | undefined {
   const table = tableOf(safekeeper);
@@ -91,7 +91,8 @@ export function hasStorageAccess(pod: Pod): boolean {
 }
 
 /**
- * The `env`, `envFrom` and `volumeMounts` of a `restore` container, with its old settings for remote storage replaced by those in `access`.
+ * Returns the `env`, `envFrom` and `volumeMounts` of a `restore` container, after replacing the container's settings for remote storage
+ * with the settings in `access`.
  */
 export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }: Container, access: StorageAccess) {
   const isOwn = (name = '') => name !== STORAGE_VARIABLE && !name.startsWith(INHERITED_PREFIX);
@@ -112,7 +113,10 @@ function tableOf(container: Container): string | undefined {
   return tables.length === 1 ? tables[0] : undefined;
 }
 
-/** The distinct values that the container gives to `--remote-storage`. An undefined entry stands for values that the spec does not show. */
+/**
+ * The distinct values that the container gives to `--remote-storage`. An undefined entry stands for values that cannot be read from the
+ * container's spec.
+ */
 function tablesOf(container: Container): Array<string | undefined> {
   const words = [...(container.command ?? []), ...(container.args ?? [])];
   const written = words.flatMap((word, at) => {

@@ -15,8 +15,8 @@ export type Admission =
    */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /**
-   * The webhook was not called, or did not respond. `byPolicy` is set if the admission policy has added `restore`
-   * instead.
+   * The operator's webhook has not added `restore`, because it was not called or did not respond. `byPolicy` is set if the admission policy
+   * has added `restore` instead.
    */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /**
@@ -91,7 +91,7 @@ async function askOtherQuotas(
   }
 }
 
-/** The dry run for a pod that gets its `restore` from the webhook. */
+/** Tries in a dry run to create a pod to which the operator's webhook should add `restore`. */
 export async function dryRunInjection(
   client: Client,
   pod: Pod,

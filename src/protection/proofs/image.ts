@@ -53,7 +53,7 @@ async function readSecret(client: Client, namespace: string, name: string, signa
   }
 }
 
-/** The registries in a pull secret; undefined if that cannot be determined. */
+/** The image registries for which a pull secret has credentials; undefined if they cannot be determined. */
 function registriesIn(secret: Pick<Secret, 'data'> | undefined): string[] | undefined {
   const { '.dockerconfigjson': current, '.dockercfg': legacy } = secret?.data ?? {};
   try {

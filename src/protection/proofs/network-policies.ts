@@ -30,8 +30,8 @@ export interface Party {
   readonly namespace: string;
   readonly labels: Labels;
   /**
-   * What to assume of a rule that cannot be evaluated here, because it matches by IP addresses, or by namespace labels
-   * other than the name.
+   * Whether a NetworkPolicy rule that the operator cannot evaluate is assumed to allow the connection. The operator cannot evaluate rules
+   * that match by IP address, or by a namespace label other than the namespace's name.
    */
   readonly inDoubt: 'Allowed' | 'Refused';
 }
@@ -110,8 +110,8 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 
 /**
  * A NetworkPolicy that lets the operator and `restore` through, in addition to what the policy `blocking` allows. The new policy selects
- * only pods that `blocking` selects, and is deleted together with `blocking`. That is necessary because a pod accepts only what its
- * policies allow: on its own, the new policy would shut the computes out.
+ * only pods that `blocking` selects, and is deleted together with `blocking`. Both limits are necessary, because once any policy selects a
+ * pod, the pod accepts only the traffic that its policies allow. Without `blocking`, the new policy would shut the computes out.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

@@ -33,7 +33,7 @@ export async function findFullQuota(
   return quotas.flatMap((quota) => replaced.flatMap((pod) => describeExcess(quota, sized, pod)))[0];
 }
 
-/** Describes each exceeded limit in the words of the API server. */
+/** Describes each limit of the quota that `next` would exceed once `pod` is gone. The messages are worded like the API server's. */
 function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
   const { hard = {}, used = {} } = quota.status ?? {};
   const { priorityClassName = '' } = pod.spec;
@@ -61,7 +61,7 @@ function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
   });
 }
 
-/** Applies the defaults of LimitRanges. A container with a limit but no request requests its limit. */
+/** Applies the defaults of LimitRanges. If a container has a limit but no request, its request is set to that limit. */
 function withDefaults(pod: Pod, ranges: readonly LimitRange[]): Pod {
   const items = ranges.flatMap(({ spec }) => spec?.limits ?? []);
   const defaults = (field: 'default' | 'defaultRequest') =>

@@ -98,7 +98,7 @@ export function injectionOf(
   return { by: injected.length === 0 ? 'Template' : byPolicy ? 'Policy' : 'Webhook', webhook };
 }
 
-/** One planned dry run for each workload, without its result yet. */
+/** Plans one dry run for each workload, of the pod that the workload would create next. The dry runs are not sent here. */
 export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   const { source, protection } = view.spec;
   const pods = view.pods.filter((pod) => !isReplaced(view, idOf(view, pod)));
@@ -125,8 +125,8 @@ function hasAllPods(view: ClusterView): boolean {
 }
 
 /**
- * The results of the dry runs as one string, to notice when they change. The string leaves out the parts of a pod that differ in every dry
- * run, because the API server generates names and times there.
+ * The results of the dry runs as one string, to notice when they change. The string leaves out the parts of a pod that contain generated
+ * names and timestamps, because those parts differ in every dry run.
  */
 function resultsOf(entries: readonly Entry[]): string {
   return JSON.stringify(
@@ -214,8 +214,7 @@ export class Rehearsals {
     );
     const references = await readReferences(client, next, stop);
     if (!isInjected) return { admission, ...references };
-    // Use the pod as the API server has admitted it, because only that version has the pull secrets of its service
-    // account.
+    // Use the pod that the dry run has returned, because the API server adds the service account's pull secrets only during admission.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
     // If a pod without any pull secret has pulled the image, the image needs no pull secret.
     const isProven = pods.some(

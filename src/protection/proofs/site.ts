@@ -17,8 +17,8 @@ export interface Site {
   /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
   /**
-   * All nodes of the Kubernetes cluster. The nodes are read only if the new pod would not fit on the old pod's node. Also undefined if the
-   * list is longer than one page of the API server's response.
+   * All nodes of the Kubernetes cluster. Undefined if the new pod would fit on the old pod's node, because the list is then not needed.
+   * Also undefined if the list is longer than one page of the API server's response.
    */
   readonly allNodes?: readonly Node[] | undefined;
   /** The new pod's claims, by name. */
@@ -26,7 +26,10 @@ export interface Site {
   readonly volumes: readonly PersistentVolume[];
   /** The other safekeeper pods of this SafekeeperCluster, and all other pods on this pod's node. */
   readonly neighbours: readonly Pod[];
-  /** Pods that the scheduler has not placed on a node yet. They could take the place that this pod leaves. */
+  /**
+   * Pods that the scheduler has not placed on a node yet. During this pod's restart, one of them could be scheduled on its node, and leave
+   * no room for the new pod.
+   */
   readonly unscheduled: readonly Pod[];
   readonly missingReference: string | undefined;
 }

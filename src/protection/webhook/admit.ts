@@ -51,13 +51,13 @@ export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | un
   };
 }
 
-/** The changes to a pod that is being created. Only a dry run is ever refused, never a real pod. */
+/** Returns the webhook's changes to a pod that is being created. This function may refuse a dry run, but never a real pod. */
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
   const { [podMarks.roster]: _roster, ...given } = pod.metadata.annotations ?? {};
   if (given[podMarks.injectedBy] !== BY_POLICY || !isSelected(view, pod))
     return inject(view, pod, image, isDryRun, nowMs);
-  // The admission policy has already added `restore`, but its roster is less complete. So the webhook removes the
-  // policy's additions, and decides as if there were no policy.
+  // The admission policy has already added `restore`, but with a roster that is less complete than the webhook's. So the webhook removes
+  // the policy's additions, and decides as if there were no policy.
   const annotations = { ...given, [podMarks.injectedBy]: 'Webhook' };
   const spec = withoutInjection(pod.spec);
   const undoing = [

@@ -29,10 +29,10 @@ export async function ensureCertificate(
   const stored = await client.get(SECRETS, { namespace, name }, signal);
   const isEmpty = (stored.data?.['tls.crt'] ?? '') === '';
   if (!isEmpty && !needsRenewal(stored, nowMs)) return decode(stored);
-  // Imported on demand, because the library is large and needed once in years.
+  // Imported on demand, because the library is large and is needed only once every few years.
   const { selfSign } = await import('./self-sign.ts');
   const { cert, key } = await selfSign(ISSUER, `${name}.${namespace}.svc`, nowMs - DAY_MS, nowMs + LIFETIME_MS);
-  // Trust the previous certificate too, because the other operator pod serves it for a moment longer.
+  // Keep the previous certificate in the CA bundle, because another operator pod may still serve that certificate for a moment.
   const ca = isEmpty ? cert : `${cert}\n${decode(stored).cert}`;
   const secret = {
     ...stored,

@@ -17,9 +17,10 @@ export const NODE_IS_TAKEN =
   'the chosen node has the volume of another safekeeper, so this safekeeper waits for a node of its own';
 
 /**
- * A CEL condition that matches an update which assigns the claim to one of `avoidNodes`. Every matching update has to be refused, so
- * `failurePolicy: Fail` gives the right answer while no operator runs. No other update depends on the webhook. A claim that is already
- * assigned to one of those nodes can still be changed, for example to remove its finalizer.
+ * A CEL condition that matches an update which assigns the claim to one of `avoidNodes`. The webhook refuses every such update. While no
+ * operator runs, `failurePolicy: Fail` makes the API server refuse the update instead, which has the same effect. Other updates of claims
+ * are not sent to the webhook. A claim that is already assigned to one of those nodes can still be changed, for example to remove its
+ * finalizer.
  */
 export function choosesAvoidedNode({ claim, avoidNodes }: GuardedClaim): string {
   const hasAvoidedNode = (object: string) => {

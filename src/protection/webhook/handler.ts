@@ -33,8 +33,9 @@ export interface HandlerOptions {
 
 /**
  * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator pod that
- * is not the leader. There, a new pod's roster merely gets the WAL positions from the status, which may be older than the leader's. If a
- * review fails, the cluster's `failurePolicy` decides whether the new pod is created.
+ * is not the leader. The only difference in such a pod is that a new pod's roster gets its WAL positions from the cluster's status, and
+ * those positions may be older than the ones in the leader's memory. If a review fails, the cluster's `failurePolicy` decides whether the
+ * new pod is created.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -67,14 +68,16 @@ const EVICTION_REVIEW_MS = 3_000;
 async function review(options: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
   const at = clusterOfPath(message.url?.split('?')[0] ?? '');
   using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
-  // Cut off a caller that sends slowly, so that it does not hold one of the `REVIEWS_AT_ONCE` places.
+  // Close the connection if the request has not fully arrived by the deadline. Only `REVIEWS_AT_ONCE` reviews run at once, so a slow caller
+  // would hold up other requests.
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
   const request = isObject(body) && isObject(body['request']) ? body['request'] : {};
   if (at === undefined || request['namespace'] !== at.namespace) throw new Failure('BadReview', EXPECTED);
   const answer = at.route === 'inject' ? answerCreation : answerEviction;
-  // The API server sends only those updates of claims that have to be refused (claim-guard.ts).
+  // Refuse any request about a claim, because the API server sends the webhook only those updates of claims that have to be refused
+  // (claim-guard.ts).
   const isClaim = isObject(request['object']) && request['object']['kind'] === 'PersistentVolumeClaim';
   const response = isClaim
     ? { allowed: false, status: { message: NODE_IS_TAKEN } }

@@ -8,7 +8,7 @@ import type { ScannedClusters } from '../scanned-cluster.ts';
 import { HAS_RESTORE } from './cel.ts';
 import { choosesAvoidedNode, type GuardedClaim } from './claim-guard.ts';
 
-/** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
+/** How the API server reaches the webhook. The MutatingWebhookConfiguration has the same name as `service`. */
 export interface WebhookEndpoint {
   /**
    * Looks up what the operator's scans know about a cluster. Set only while the controllers run in this process, that is, in the leader.
@@ -75,8 +75,8 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Adds or removes one cluster's entries in the webhook's configuration. The entries are limited to that cluster, so that no other
- * pod depends on the webhook. All clusters share the configuration. Kubernetes deletes the configuration together with the operator's
+ * Adds or removes one cluster's entries in the webhook's configuration. The entries apply only to that cluster, so that other pods do not
+ * depend on the webhook being up. All clusters share the configuration. Kubernetes deletes the configuration together with the operator's
  * namespace, so uninstalling the operator removes all entries.
  */
 export async function register(
@@ -126,7 +126,8 @@ function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[]
 
 /**
  * Splits a webhook entry into two entries. Requests that meet one of the conditions go to an entry with `failurePolicy: Fail`, so they are
- * refused while no operator runs. All other requests go to an entry that lets them through in that case.
+ * refused while no operator runs. All other requests go to an entry with `failurePolicy: Ignore`, so they are allowed while no operator
+ * runs.
  */
 function failingFor<Entry extends { name: string; failurePolicy: string }>(
   entry: Entry,

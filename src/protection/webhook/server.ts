@@ -16,7 +16,7 @@ export interface WebhookOptions {
   /** The webhook's Service. The server listens on the Service's port. */
   readonly service: WebhookEndpoint['service'];
   readonly host: string;
-  /** The operator's own pod, whose image is injected. */
+  /** The name of the operator's own pod. The `restore` container that the webhook adds uses this pod's image. */
   readonly podName: string;
   readonly clock: Clock;
   readonly log: Logger;
@@ -29,12 +29,12 @@ const RELOAD_MS = 10_000;
  */
 const LINGER_MS = 5_000;
 const CLOSE_GRACE_MS = 2_000;
-/** The most open connections. This limits memory, because each connection may hold a whole pod. */
+/** The most open connections. This limits memory, because each connection may buffer the JSON of a whole pod. */
 const CONNECTIONS_MAX = 64;
 
 /**
- * The webhook server of one operator pod, leader or not. If the server cannot start, the operator still restores lost
- * replicas.
+ * The webhook server, which runs in every operator pod, whether or not that pod is the leader. If the server cannot start, the operator
+ * still restores lost replicas.
  */
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
