@@ -6,13 +6,16 @@ import { formatLsn, type Lsn, lsn, parseLsn } from '../domain/lsn.ts';
 import { type Generation, generation } from '../domain/membership.ts';
 import { parseTerm, type Term, term, type TermLsn } from '../domain/term.ts';
 
-/** How one kind of value is stored: in `status.baseline`, and as unsigned 64-bit numbers in a packed line. */
+/**
+ * Converts one kind of value to and from its two stored forms: an entry of `status.baseline`, and unsigned 64-bit numbers in a line of text
+ * (see packed-positions.ts).
+ */
 export interface Codec<Value> {
   toEntry(value: Value): unknown;
-  /** Undefined for what is absent or malformed, unless the value has a default. */
+  /** Returns undefined if the entry is absent or malformed, unless this kind of value has a default. */
   fromEntry(entry: unknown): Value | undefined;
   toNumbers(value: Value): bigint[];
-  /** Gets the numbers from its own place to the end of the word. */
+  /** Decodes the value from the start of `numbers`. The numbers of later fields may follow, and must be ignored. */
   fromNumbers(numbers: readonly bigint[]): Value | undefined;
 }
 
@@ -49,7 +52,7 @@ export const READ_TIME: Codec<number> = {
   fromNumbers: ([seconds = 0n]) => (seconds > U32_MAX * 16n ? 0 : Number(seconds) * 1_000),
 };
 
-/** It has a place in the first word, where 0 means absent. So it is stored as one more. */
+/** The id of a rescue. In a packed line the number 0 means that there is no id, so the id is stored with 1 added. */
 export const RESCUE_ID: Codec<string> = {
   toEntry: (value) => value,
   fromEntry: (entry) => (typeof entry === 'string' ? entry : undefined),
@@ -57,7 +60,7 @@ export const RESCUE_ID: Codec<string> = {
   fromNumbers: ([number = 0n]) => (number === 0n ? undefined : (number - 1n).toString(16).padStart(12, '0')),
 };
 
-/** Stored as one more, too. */
+/** A number of bytes. In a packed line the number 0 means that the field is absent, so the value is stored with 1 added. */
 export const BYTES: Codec<bigint> = {
   toEntry: (value) => Math.min(Number(value), Number.MAX_SAFE_INTEGER),
   fromEntry: (entry) => (typeof entry === 'number' ? BigInt(entry) : undefined),
@@ -81,14 +84,17 @@ function pairsOf(numbers: readonly bigint[]): TermLsn[] {
   return numbers.flatMap((number, at) => (at % 2 === 0 ? [] : { term: term(numbers[at - 1] ?? 0n), lsn: lsn(number) }));
 }
 
-/** The two sides of a conflict. */
+/** Two histories that are in conflict, each given by a term and an LSN. */
 export const SIDES: Codec<readonly TermLsn[]> = {
   ...TERMS,
   fromEntry: (entry) => (entry === undefined ? undefined : TERMS.fromEntry(entry)),
   fromNumbers: (numbers) => (numbers.length === 4 ? pairsOf(numbers) : undefined),
 };
 
-/** Packed as its end, the bytes that it lacks of a whole window, its digest and its time. */
+/**
+ * In a packed line, a fingerprint is four numbers: the LSN at which the hashed WAL ends, by how many bytes that WAL is shorter than
+ * `WINDOW_BYTES`, the digest, and the time at which the digest was read.
+ */
 export const FINGERPRINT: Codec<Fingerprint> = {
   toEntry: (value) => ({
     fromLsn: formatLsn(value.fromLsn),

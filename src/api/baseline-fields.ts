@@ -15,21 +15,29 @@ import {
 } from './baseline-codecs.ts';
 import type { BaselineEntry } from './timeline-status.ts';
 
-// A baseline is stored in `status.baseline` as an object. The cluster's status, the roster and the ledger have it as a packed line.
-// All of them follow this table, so a new field of `Baseline` does not compile without its row.
+// A baseline is stored in two forms. In a timeline's `status.baseline` it is an object. In the cluster's status, the roster and the ledger
+// it is a *packed line*: one line of hexadecimal numbers (see packed-positions.ts). The table `FIELDS` defines both forms. A new field of
+// `Baseline` does not compile until it has a row in that table.
 
 interface StoredField<Value> {
   readonly codec: Codec<Value>;
-  /** Its name in `status.baseline`. */
+  /** The field's name in `status.baseline`. */
   readonly entry: keyof BaselineEntry;
-  /** In a packed line: its place among the numbers of the first word, or the letter of its own word. Only words can be added. */
+  /**
+   * Where the field is in a packed line, which consists of words separated by spaces. A number is the field's position within the first
+   * word. A letter means that the field has a word of its own, which begins with that letter and `=`. A new field must get a word of its
+   * own.
+   */
   readonly packed: number | string;
   /**
-   * When a status and a roster get a change. `Later`: within an hour, because commits change it. `WhenSet`: at once when it appears or
-   * goes, and otherwise later.
+   * How soon a change of this field is written to the status and the roster. `Later`: within an hour, for fields that change with every
+   * commit. `WhenSet`: at once if the field appears or disappears, and otherwise within an hour.
    */
   readonly write: 'AtOnce' | 'WhenSet' | 'Later';
-  /** Set if two baselines that differ in it are of different histories, or have a decision between them. */
+  /**
+   * Set for a field that identifies the history. If two baselines differ in such a field, they describe different histories, or a rescue or
+   * `force-donor` has happened between them.
+   */
   readonly namesHistory?: true;
 }
 
@@ -57,7 +65,7 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   joinedLsn: { codec: LSN, entry: 'joinedLsn', packed: 'j', write: 'AtOnce' },
 };
 
-/** In the order of a packed line. */
+/** The rows of `FIELDS`, in the order in which the fields appear in a packed line. */
 export const ROWS = Object.entries(FIELDS) as unknown as ReadonlyArray<readonly [FieldName, StoredField<unknown>]>;
 
 export function baselineEntry(baseline: Baseline): BaselineEntry {
@@ -68,12 +76,15 @@ export function baselineEntry(baseline: Baseline): BaselineEntry {
   return Object.fromEntries(entries) as BaselineEntry;
 }
 
-/** Leaves out what is absent or malformed. */
+/** Reads the fields of `status.baseline`. Absent or malformed fields are left out. */
 export function fieldsOfEntry(stored: Partial<BaselineEntry>): Partial<Baseline> {
   return Object.fromEntries(ROWS.map(([name, { codec, entry }]) => [name, codec.fromEntry(stored[entry])]));
 }
 
-/** Whether a stored baseline has to be renewed at once. Either argument has the values under the names of `key`. */
+/**
+ * Whether two copies of a baseline differ in a field whose change has to be stored at once. `key` returns the name that a field has in
+ * these copies, because `Baseline` and `status.baseline` use different names.
+ */
 function hasUrgentChange<Copy>(before: Copy, after: Copy, key: (row: (typeof ROWS)[number]) => keyof Copy): boolean {
   return ROWS.some((row) => {
     const [{ write }, one, other] = [row[1], before[key(row)], after[key(row)]];
@@ -88,7 +99,8 @@ export function isBaselineOutdated(stored: Baseline, current: Baseline): boolean
 }
 
 export function isEntryOutdated(stored: Partial<BaselineEntry> = {}, current: Partial<BaselineEntry> = {}): boolean {
-  // The next operator would otherwise miss commits whose loss was accepted.
+  // Store a lower commit position at once. Otherwise a restarted operator would still expect the commits whose loss a person has accepted,
+  // and would report them as missing.
   const [before, after] = [stored, current].map(({ highestCommitLsn }) => LSN.fromEntry(highestCommitLsn));
   const hasGoneBack = before !== undefined && after !== undefined && after < before;
   return hasGoneBack || hasUrgentChange(stored, current, ([, { entry }]) => entry);

@@ -1,6 +1,6 @@
 /**
- * Bounds of the custom resources. They keep objects far below etcd's 1.5 MiB. The API server also uses them to estimate
- * the cost of CEL rules, and refuses rules over unbounded values.
+ * Limits on the sizes of lists and texts in the custom resources. They keep objects far below etcd's limit of 1.5 MiB. The API server also
+ * needs them to estimate the cost of CEL validation rules: it refuses a rule for a value of unlimited size.
  */
 export const bounds = {
   /** Safekeepers of one cluster. */
@@ -17,14 +17,14 @@ export const bounds = {
   conditionCountMax: 24,
   /** Labels or expressions of a selector. */
   labelCountMax: 16,
-  /** Timelines that a cluster's status names when they hold back maintenance. */
+  /** Timelines that a cluster's status names as the reason why no safekeeper may be stopped. */
   heldByCountMax: 5,
   /** Missing timelines that a cluster's status names. */
   missingCountMax: 100,
-  /** Timelines without an object whose positions a cluster's status has. */
+  /** Timelines without a SafekeeperTimeline for which the cluster's status stores WAL positions. */
   baselineCountMax: 100,
 
-  /** Groups of timelines without an object that a cluster's status stores. */
+  /** Groups in a cluster's `status.records`, which stores the timelines that have no SafekeeperTimeline. */
   recordGroupCountMax: 500,
   /** Timelines in all of these groups; each takes 8 bytes. */
   recordCountMax: 20_000,
@@ -47,6 +47,7 @@ export const bounds = {
 /** Truncates a text, because the API server would refuse the whole status when one text is too long. */
 export function cut(text: string, lengthMax: number = bounds.messageLengthMax): string {
   if (text.length <= lengthMax) return text;
-  // Half a command would run without the flags that narrow it.
+  // If the cut falls inside a kubectl command, remove the whole command. Somebody might otherwise run it without the flags that limit its
+  // effect.
   return `${text.slice(0, lengthMax - 1).replace(/`kubectl [^`]*$/, '')}…`;
 }

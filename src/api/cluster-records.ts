@@ -118,7 +118,10 @@ export function parseIds(ids: readonly number[] = []): SafekeeperId[] {
   return sortedIds(ids.flatMap((id) => parseSafekeeperId(id) ?? []));
 }
 
-/** Undefined for none. A replica's configuration may have ids that the schema does not allow. */
+/**
+ * Converts ids to numbers for a status; undefined for an empty list. Ids that the schema does not allow are dropped. Such ids can come from
+ * a replica's membership configuration.
+ */
 export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
   return ids.length === 0
     ? undefined

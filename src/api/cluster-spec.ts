@@ -52,7 +52,7 @@ export interface ClusterSpec {
   readonly protection?: ProtectionSettings | undefined;
   /** Safekeepers that are gone for good, and their successors. */
   readonly replace: Replacements;
-  /** Safekeepers that still run and give their timelines to others. */
+  /** Safekeepers that still run, each with the safekeeper to which its timelines are to be moved. */
   readonly drain: Replacements;
   readonly paused: boolean;
 }
@@ -193,13 +193,13 @@ export const clusterSpecSchema = withRule(
   {
     cel: '!has(self.protection) || has(self.discovery)',
     holds: ({ protection, discovery }) => protection === undefined || discovery !== undefined,
-    message: 'must have discovery for protection, which finds the pods by their labels',
+    message: 'must have discovery if it has protection, because the pods to protect are found by their labels',
   },
   {
     cel: '!has(self.pageservers) || has(self.pageservers.urls) || has(self.pageservers.pods) || has(self.storageController)',
     holds: ({ pageservers, storageController }) =>
       pageservers === undefined || (pageservers.urls ?? pageservers.pods ?? storageController) !== undefined,
-    message: 'must have urls or pods in pageservers, or a storageController that names them',
+    message: 'must have urls or pods in pageservers, or a storageController that can be asked for the pageservers',
   },
 )
   .describe('Where the safekeepers are, and how lost replicas are restored.')

@@ -99,7 +99,7 @@ export type Healing = z.output<typeof healingSchema>;
 const missingSchema = z.object({
   count: count().describe('Number of missing timelines. There may be more.'),
   names: atomicList(patterned(TIMELINE_FORM), bounds.missingCountMax).describe(
-    'The first few missing timelines, as tenant/timeline. Empty if they were lost while no operator ran.',
+    'The first few missing timelines, as tenant/timeline. Empty if the timelines were lost while no operator ran.',
   ),
 });
 
@@ -143,7 +143,7 @@ const replacementSchema = z.object({
     'Number of timelines that have moved off the old safekeeper, and have all their replicas again.',
   ),
   waiting: count().describe(
-    'Number of timelines whose compute has not yet been seen using the new list of safekeepers.',
+    'Number of timelines for which the operator has not yet seen the compute use the new list of safekeepers.',
   ),
   problem: message().describe('Why the storage controller has not moved one of the timelines yet.').optional(),
 });
@@ -168,7 +168,10 @@ export type Start = z.output<typeof startSchema>;
 
 const foundSchema = safekeeperStatusSchema.pick({ id: true, pod: true, node: true, timelines: true });
 
-/** What stays true of a safekeeper when the spec changes. Its address does not. */
+/**
+ * The fields of a safekeeper's status that stay valid when the cluster's spec changes. The address is left out, because it depends on the
+ * spec.
+ */
 export type FoundSafekeeper = z.output<typeof foundSchema>;
 
 /** The safekeepers of the last scan, even if the spec has become unusable since. */
@@ -221,7 +224,7 @@ export const clusterStatusSchema = z
     baselines: atomicList(patterned(BASELINE_FORM), bounds.baselineCountMax)
       .describe(
         'For timelines without a SafekeeperTimeline: the LSN at which the WAL starts, and the LSN up to which all members ' +
-          'had committed it. A restarted operator uses these to notice a timeline that was lost on all safekeepers and ' +
+          'knew the WAL to be committed. A restarted operator uses these LSNs to notice a timeline that was lost on all safekeepers and ' +
           'created again. With many timelines, only a sample is listed. If only the WAL has grown, the list is updated once ' +
           'an hour.',
       )

@@ -49,7 +49,10 @@ export function partsSchema() {
   return atomicList(part, PARTS_MAX);
 }
 
-/** For a condition, which has only a text. Of one that is too long the advice stays whole. */
+/**
+ * Joins a problem's description (`fact`) and its advice into one message, for a condition, which has no separate field for advice. If the
+ * message would be too long, the description is shortened first, so that the advice stays complete.
+ */
 export function storeMessage(fact: string, steps: Steps, address: Address): string {
   const advice = describeAdvice(steps, address);
   if (advice === '') return cut(fact);
@@ -57,7 +60,7 @@ export function storeMessage(fact: string, steps: Steps, address: Address): stri
   return cut(`${cut(fact, room)} ${advice}`);
 }
 
-/** An advised command in a status. */
+/** A command that the operator recommends, as it is stored in a status. */
 export interface StoredCommand {
   readonly command?: string | undefined;
   readonly invocation?: Invocation | undefined;
@@ -70,7 +73,10 @@ export function storeCommand(action: Action | undefined, address: Address): Stor
   return { command: cut(commandOf(action, address)), invocation: invocationOf(action, address) };
 }
 
-/** The line that reaches the API server from which the status came. */
+/**
+ * The stored command as a line for the reader's shell. Flags such as `--context` are added where possible, so that the command reaches the
+ * same API server from which the status was read.
+ */
 export function readCommand(stored: StoredCommand | undefined, reader: Reader): string | undefined {
   return stored?.invocation === undefined ? stored?.command : lineOf(stored.invocation, reader);
 }

@@ -7,7 +7,10 @@ import { listMap } from './lists.ts';
 /** Like `metav1.Condition` of Kubernetes, with the same bounds. */
 export type StatusCondition = z.output<typeof conditionSchema>;
 
-/** Condition types of both kinds. Reconciling and Stalled are True in abnormal states, as kstatus expects. */
+/**
+ * The condition types that both clusters and timelines have. Reconciling and Stalled are True only in abnormal states, as Kubernetes'
+ * library kstatus expects.
+ */
 export const CONDITION_TYPES = [
   'Ready',
   'Reconciling',

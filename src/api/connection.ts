@@ -4,7 +4,7 @@ import { withRule } from './rules.ts';
 
 /** One value of a Secret in the namespace of the cluster object. */
 export type SecretKeyRef = z.output<typeof tokenSecretRefSchema>;
-/** Sources of TLS material, all in the namespace of the cluster object. */
+/** The TLS settings. The Secrets and ConfigMaps that they name must be in the namespace of the SafekeeperCluster. */
 export type TlsSettings = z.output<typeof tlsSchema>;
 export type StorageControllerSettings = z.output<typeof storageControllerSchema>;
 

@@ -35,7 +35,7 @@ const clusterNameRule = {
   message: `metadata.name must have at most ${CLUSTER_NAME_LENGTH_MAX} characters: it becomes a label of every timeline`,
 };
 
-/** The manifests of both kinds, generated from the schemas that also parse the objects. */
+/** The CRDs of SafekeeperCluster and SafekeeperTimeline. They are generated from the schemas that also parse the objects. */
 export function customResourceDefinitions(): readonly CustomResourceDefinition[] {
   return [
     manifest(
@@ -54,8 +54,8 @@ export function customResourceDefinitions(): readonly CustomResourceDefinition[]
         "The state of one timeline's replicas. Deleting this object does not delete the timeline. These annotations " +
           'control the operator. safekeeper.dev/approve: <proposal id> starts a proposed recovery. ' +
           'safekeeper.dev/force-donor: <proposal id> starts one that may lose WAL. safekeeper.dev/reconcile-at: <any new ' +
-          'value> has the replicas read again at once. safekeeper.dev/paused-until: <RFC 3339 time> pauses recoveries until ' +
-          'that time.',
+          'value> makes the operator read the replicas again at once. safekeeper.dev/paused-until: <RFC 3339 time> pauses ' +
+          'recoveries until that time.',
         timelineSpecSchema,
         timelineStatusSchema,
       ),
@@ -103,9 +103,10 @@ function manifest(
 }
 
 /**
- * The schema of objects as clients send them, before defaulting. zod writes `additionalProperties` beside `properties`,
- * which a structural schema must not have, because the API server prunes unknown fields. For `metadata` only the type
- * is allowed.
+ * Converts a zod schema to the structural schema that a CRD needs. The result describes objects as clients send them, before defaults are
+ * filled in. Two things are removed from zod's output:
+ * - `additionalProperties` beside `properties`. Kubernetes forbids that combination, and prunes unknown fields by itself.
+ * - An empty `properties`, because for `metadata` Kubernetes allows only the type.
  */
 function structuralSchema(schema: z.ZodType): Readonly<Record<string, unknown>> {
   const { $schema: _, ...root } = z.toJSONSchema(schema, {

@@ -71,7 +71,7 @@ const selectorSchema = withRule(
   },
 );
 
-/** Pods with an HTTP API. */
+/** The schema of the settings that select the pods of safekeepers or pageservers, and say how to reach their HTTP API. */
 export function podsSchema(kind: 'safekeeper' | 'pageserver', port: number) {
   return z.object({
     selector: selectorSchema.meta({ 'x-kubernetes-map-type': 'atomic' }).describe(`Labels of the ${kind} pods.`),

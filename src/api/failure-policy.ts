@@ -12,11 +12,14 @@ export const CLOSE_GAP = {
 } as const satisfies Advice;
 
 export const WAIT_PRICE: Advice = {
-  text: 'The price: while no operator runs, a deleted pod is not created again, and commits stop if a second pod is deleted. That does not apply if the API server has MutatingAdmissionPolicy, or if the restore container is in the pod template. To put it there, run what this prints',
+  text: 'The price: while no operator runs, a deleted pod is not created again, and commits stop if a second pod is deleted. Pods need not wait if the API server has MutatingAdmissionPolicy, or if the restore container is in the pod template. To add that container to the template, run what this prints',
   action: { kind: 'PrintPatches' },
 };
 
-/** Whether such a pod can start without `restore`. The policy adds it only while the template is the one that the operator has seen. */
+/**
+ * Whether a pod that is created while no operator runs can start without `restore`. A MutatingAdmissionPolicy does not rule that out,
+ * because the policy adds `restore` only while the pod template is unchanged since the operator last saw it.
+ */
 export function mayMissRestore(
   settings: { readonly injectRestore?: boolean | undefined; readonly failurePolicy?: string | undefined } | undefined,
   status: ProtectionStatus | undefined,

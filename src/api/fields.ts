@@ -6,18 +6,20 @@ import { LSN_PATTERN } from '../domain/lsn.ts';
 import { bounds } from './bounds.ts';
 import { celRules, type CelRule } from './rules.ts';
 
-/** The form of a text field. The schema, the API server and the parser all use it. */
+/**
+ * The values that a text field accepts. The CRD's schema, the API server's validation and the operator's parser all use this definition.
+ */
 export interface TextForm {
-  /** Anchored, and in the common subset of RE2 and ECMAScript. */
+  /** A regular expression. It must be anchored, and valid both in RE2 (for the API server) and in JavaScript. */
   readonly pattern: string;
   readonly lengthMax: number;
-  /** Completes "<field> …", like `must be …`. */
+  /** The error message, worded to follow the field's name, such as `must be …`. */
   readonly message: string;
 }
 
 /**
- * Bound of texts whose pattern limits their length. Far above it, because the API server does not name the form of a
- * text that is too long: an id with dashes would only be "too long".
+ * The maximum length for fields whose pattern already limits their length. It is far above the longest valid value, because for a value
+ * above the maximum the API server does not say which form is expected. An id with dashes would then be reported only as "too long".
  */
 const TYPED_LENGTH_MAX = 128;
 
@@ -78,7 +80,10 @@ export const LSN_FORM: TextForm = { pattern: LSN_PATTERN, lengthMax: 17, message
 
 export const DECIMAL_FORM: TextForm = { pattern: '^[0-9]+$', lengthMax: 20, message: 'must be decimal digits' };
 
-/** A text with only a `pattern`, for fields that only the operator writes. */
+/**
+ * A text field that the API server checks only by its `pattern`, without a message in words. Use it for fields that only the operator
+ * writes.
+ */
 export function patterned({ pattern, lengthMax, message }: TextForm) {
   const form = new RegExp(pattern);
   return z
@@ -94,12 +99,13 @@ export function text(form: TextForm, ...more: readonly CelRule[]) {
   return patterned(form).meta(celRules(matches, ...more));
 }
 
-/** The part of what `parseDuration` accepts that {@link celDuration} can compute. */
+/** The durations that a spec may contain. `parseDuration` accepts more forms, but {@link celDuration} can compute only these. */
 const DURATION_PATTERN = '^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$';
 
 /** A CEL expression for the value of a {@link duration} field. CEL itself knows neither `d` nor `min`. */
 export function celDuration(field: string): string {
-  // 2d3h is read as 2s3h, to which each day adds its other 86,399 seconds.
+  // To handle days, the expression first replaces `d` by `s`, so that 2d3h becomes 2s3h. That counts each day as one second, so the
+  // expression then adds the missing 86,399 seconds for each day.
   const days = `(${field}.contains('d') ? int(${field}.split('d')[0]) : 0)`;
   return `duration(${field}.replace('min', 'm').replace('d', 's')) + (timestamp(${days} * 86399) - timestamp(0))`;
 }
@@ -154,8 +160,8 @@ export function count() {
 }
 
 /**
- * kstatus compares it with `metadata.generation`, so that an object does not count as healthy before the operator has
- * read it.
+ * The field `status.observedGeneration`. Kubernetes' library kstatus compares it with `metadata.generation`, so that an object does not
+ * count as healthy before the operator has read the object.
  */
 export function observedGeneration() {
   return whole(-1, Number.MAX_SAFE_INTEGER)
@@ -180,8 +186,8 @@ export function flag() {
 }
 
 /**
- * A safekeeper's id. 2^53 - 1 is the largest integer that every JSON parser keeps. Convert it with {@link
- * toSafekeeperId}.
+ * A safekeeper's id. It is limited to 2^53 - 1, the largest integer that every JSON parser reads exactly. Convert it with
+ * {@link toSafekeeperId}.
  */
 export function safekeeperId() {
   return whole(0, Number.MAX_SAFE_INTEGER);

@@ -4,34 +4,43 @@ import type { MemberFacts } from '../domain/replicas/timeline-facts.ts';
 import { memberFactsEntry, memberFactsSchema, parseMemberFacts } from './cluster-records.ts';
 import { TIMELINE_FORM } from './fields.ts';
 
-// The ledger: the members, baseline and positions of every timeline, in ConfigMaps that the operator writes and `restore` mounts
-// ("The ledger" in docs/reference/inventory.md). A *page* is one cluster's file in one of them. Page 0 is the *journal*, with the
-// latest changes. The other pages are *shards*, each with a sixteenth of the timelines.
+// The ledger stores the members, baseline and positions of every timeline, in ConfigMaps that the operator writes and `restore` mounts
+// ("The ledger" in docs/reference/inventory.md). A *page* is one cluster's file in one of these ConfigMaps. Page 0 is the *journal*, with
+// the latest changes. The other pages are *shards*, each with a sixteenth of the timelines. They are unrelated to Neon's shards of a
+// tenant.
 //
-// A page is gzipped text: a header in JSON, then a line for each timeline. Pods outlive upgrades, so only add optional fields.
+// A page is gzipped text: a header in JSON, then a line for each timeline. Add only optional fields, because existing pods still have the
+// older `restore` after an upgrade of the operator.
 
 export interface LedgerEntry {
   readonly memberFacts: MemberFacts;
-  /** As `packPositions` writes them. */
+  /** The timeline's baseline and its replicas' positions, as encoded by `packPositions`. */
   readonly packed: string;
 }
 
 export interface Page {
-  /** A backup tool may copy ConfigMaps to another namespace, whose safekeepers have a history of their own. */
+  /**
+   * The namespace for which the page was written. It is stored because a backup tool may copy the ConfigMaps to another namespace, and the
+   * page does not describe the safekeepers there.
+   */
   readonly namespace: string;
-  /** In a journal: the shards that count. Any other is a leftover. */
+  /**
+   * Only in the journal (page 0): the numbers of the other pages that are in use. A page that is not listed here is a leftover, and is
+   * ignored.
+   */
   readonly shards: readonly number[];
-  /** By `tenant/timeline`. Undefined cancels the entry of a shard. */
+  /** The entries by `tenant/timeline`. In the journal (page 0), the value undefined cancels the timeline's entry on any other page. */
   readonly entries: ReadonlyMap<string, LedgerEntry | undefined>;
 }
 
-/** Its entries overrule those of the shards. A small cluster has no other page. */
+/** The number of the page with the latest changes. Its entries overrule those on the other pages. A small cluster has only this page. */
 export const JOURNAL = 0;
-/** Pods and RBAC name each ConfigMap, so this is fixed. */
+/** The number of pages besides the journal. It is fixed, because the pods' volumes and the RBAC rules list each ConfigMap by name. */
 export const SHARD_COUNT = 16;
 export const PAGES = Array.from({ length: SHARD_COUNT + 1 }, (_, page) => page);
 
-// A few bytes of gzip can stand for millions of lines. These limits are several times what fits a ConfigMap otherwise.
+// Limits for decoding a page, because a few bytes of gzip can expand to millions of lines. The limits are several times higher than what a
+// normal page can reach within the size limit of a ConfigMap.
 const PAGE_TEXT_BYTES_MAX = 32 * 2 ** 20;
 const PAGE_ENTRIES_MAX = 50_000;
 const HEADER_BYTES_MAX = 2 * 2 ** 20;
@@ -46,17 +55,20 @@ const headerSchema = z.object({
   facts: z.array(z.unknown()).max(PAGE_ENTRIES_MAX).pipe(z.array(memberFactsSchema)),
 });
 
-/** The clusters of a namespace share these names, so that the operator needs no permission for any other ConfigMap. */
+/**
+ * The name of the ConfigMap for a page. All clusters of a namespace share the same ConfigMaps, so that the operator needs permission only
+ * for this fixed list of names.
+ */
 export function configMapName(page: number): string {
   return `safekeeper-operator-ledger-${page}`;
 }
 
-/** The key in that ConfigMap, and so the file in a pod. */
+/** The key of a cluster's page in its ConfigMap. It is also the name of the file in a pod that mounts the ConfigMap. */
 export function fileName(clusterUid: string, page: number): string {
   return `ledger.${clusterUid}.${page}.gz`;
 }
 
-/** Undefined for any other file. */
+/** The cluster's UID in the file name of a ledger page; undefined if the file is no ledger page. */
 export function clusterUidOf(file: string): string | undefined {
   return FILE.exec(file)?.[1];
 }
@@ -69,11 +81,11 @@ export function encodePage({ namespace, shards, entries }: Page): Buffer {
     return `${key} ${indexes.get(entry.memberFacts)} ${entry.packed}`;
   });
   const header = JSON.stringify({ namespace, shards, facts: [...indexes.keys()].map(memberFactsEntry) });
-  // Short matches in hexadecimal digits cost more than they save.
+  // `Z_FILTERED` makes gzip ignore short repetitions. In hexadecimal digits, encoding such a repetition takes more space than it saves.
   return gzipSync(`${[header, ...lines.sort()].join('\n')}\n`, { level: 4, strategy: constants.Z_FILTERED });
 }
 
-/** Undefined for anything but a whole page. */
+/** Decodes a page of the ledger. Returns undefined unless the bytes are a complete, valid page. */
 export function decodePage(bytes: Buffer | undefined): Page | undefined {
   if (bytes === undefined) return undefined;
   try {
@@ -98,17 +110,22 @@ export function decodePage(bytes: Buffer | undefined): Page | undefined {
   }
 }
 
-/** For a journal that cannot be read. A damaged one may have named any shard. Without one, the shards are leftovers. */
+/**
+ * An empty journal (page 0) to use if the real one cannot be read. If the real journal is damaged, it may have listed any of the other
+ * pages, so all of them are used. If it does not exist, the other pages are leftovers, and none is used.
+ */
 export function standInForJournal(namespace: string, isDamaged: boolean): Page {
   return { namespace, shards: isDamaged ? PAGES.slice(1) : [], entries: new Map() };
 }
 
-/** A slice would keep the text of its whole page in memory. */
+/**
+ * Copies a substring. Without the copy, JavaScript would keep the text of the whole page in memory for as long as the substring is used.
+ */
 function copyOf(slice: string): string {
   return Buffer.from(slice, 'latin1').toString('latin1');
 }
 
-/** The entries of a page that still count. */
+/** The entries of a page that the journal has neither replaced nor cancelled. */
 export function* currentEntries(page: Page, journal: Page): Generator<[string, LedgerEntry]> {
   for (const [key, entry] of page.entries)
     if (entry !== undefined && (page === journal || !journal.entries.has(key))) yield [key, entry];

@@ -3,13 +3,15 @@ import type { SafekeeperClusterStatus } from './cluster-status.ts';
 
 export type Maintenance = NonNullable<SafekeeperClusterStatus['maintenance']>;
 
-/** For people, in one sentence; undefined while a safekeeper may be stopped. */
+/** Says in one sentence why no safekeeper may be stopped; undefined while one may be stopped. */
 export function describeMaintenanceBlockers(maintenance: Maintenance): string | undefined {
   const { allowed, holding, heldBy } = maintenance;
   if (holding === 0) return allowed ? undefined : (maintenance.message ?? 'no safekeeper responds');
   const more = holding - heldBy.length;
   const who =
-    heldBy.length === 0 ? `${more} without an object` : heldBy.join(', ') + (more > 0 ? ` and ${more} more` : '');
+    heldBy.length === 0
+      ? `${more} without a SafekeeperTimeline`
+      : heldBy.join(', ') + (more > 0 ? ` and ${more} more` : '');
   return `${who}: ${holding === 1 ? 'it has' : 'they have'} no replica to spare${describeDetached(maintenance)}`;
 }
 

@@ -3,7 +3,10 @@ import { INVALID_LSN, maxLsn } from '../domain/lsn.ts';
 import type { Positions } from '../domain/replicas/timeline-facts.ts';
 import { type FieldName, ROWS } from './baseline-fields.ts';
 
-/** These say best which baseline is the later one. The time comes before the LSNs, because a decision takes a baseline back. */
+/**
+ * The fields that are compared first to decide which of two baselines is newer. The time of the read is compared before the LSNs, because a
+ * rescue or `force-donor` can set a baseline's LSNs back.
+ */
 const LEADING: readonly FieldName[] = ['readAtMs', 'replacedBytes', 'conflict', 'endLsn', 'owedLsn'];
 const BY_AGE = [
   ...LEADING.flatMap((leading) => ROWS.filter(([name]) => name === leading)),
@@ -11,8 +14,8 @@ const BY_AGE = [
 ];
 
 /**
- * Of two stored copies of a timeline's positions, the later one. The order of the arguments counts only if their baselines are equal:
- * then the first one wins, with its replicas.
+ * Returns the newer of two stored copies of a timeline's positions. If their baselines are equal, `one` is returned, with the replicas'
+ * positions that it has.
  */
 export function mergePositions(one: Positions, other: Positions): Positions {
   const [first, second] = [one.baseline, other.baseline];
@@ -22,7 +25,10 @@ export function mergePositions(one: Positions, other: Positions): Positions {
   return continues(second, first) || isLater(second, first) ? other : one;
 }
 
-/** A baseline only grows between two decisions. That holds whatever the times say, because a clock may have been set back. */
+/**
+ * Whether `later` describes the same history as `earlier`, with more WAL. If so, `later` is the newer baseline, because a baseline's WAL
+ * only grows until the next rescue or `force-donor`. The stored times are ignored here, because a clock may have been set back.
+ */
 function continues(later: Baseline, earlier: Baseline): boolean {
   return (
     (later.conflict ?? earlier.conflict) === undefined &&
@@ -32,7 +38,10 @@ function continues(later: Baseline, earlier: Baseline): boolean {
   );
 }
 
-/** By the first field that differs. One that is set counts as later than one that is not. */
+/**
+ * Whether `one` is newer than `other`, judged by the first field of `BY_AGE` in which they differ. A field that is set counts as newer than
+ * an absent one.
+ */
 function isLater(one: Baseline, other: Baseline): boolean {
   for (const [name, { codec }] of BY_AGE) {
     const numbersOf = (value: unknown) => (value === undefined ? [] : codec.toNumbers(value));

@@ -6,7 +6,7 @@ export const API_VERSION_NAME = 'v1alpha1';
 /** Value of `apiVersion`. */
 export const API_VERSION = `${API_GROUP}/${API_VERSION_NAME}`;
 
-/** Names of a kind in URLs, objects and for kubectl. */
+/** The names of a custom resource kind, as used in URLs, in objects and by kubectl. */
 export interface ResourceNames {
   readonly kind: string;
   readonly listKind: string;
@@ -38,25 +38,28 @@ export const TIMELINE_NAMES = {
 export const CLUSTER_RESOURCE = resource(CLUSTER_NAMES);
 export const TIMELINE_RESOURCE = resource(TIMELINE_NAMES);
 
-/** Annotations by which people control the operator. It never changes them. */
+/** Annotations by which people control the operator. The operator never changes these annotations. */
 export const annotations = {
-  /** On a timeline: id of the proposal to run. */
+  /** On a timeline: approves the proposed recovery whose id is the annotation's value. */
   approve: 'safekeeper.dev/approve',
-  /** On a timeline: id of a proposal to run although WAL may be lost ("A lost quorum" in docs/internals/recovery.md). */
+  /** On a timeline: allows the proposed recovery with this id, although it may lose WAL ("A lost quorum" in docs/internals/recovery.md). */
   forceDonor: 'safekeeper.dev/force-donor',
-  /** On a timeline: the decision to carry out the plan in its `status.rescue`. */
+  /** On a timeline: a person's decision to carry out the rescue that is planned in the timeline's `status.rescue`. */
   rescue: 'safekeeper.dev/rescue',
   /** On a timeline: any new value starts a reconcile at once. */
   reconcileAt: 'safekeeper.dev/reconcile-at',
-  /** On a cluster: what `repair --new-disk` has decided, for the webhook and for a second run. */
+  /**
+   * On a cluster: the decision of `repair --new-disk` to replace a volume. The webhook reads the decision, and so does a second run of that
+   * command.
+   */
   newDisk: 'safekeeper.dev/new-disk',
   /** On a StatefulSet or ReplicaSet: any new value makes its controller try at once to create missing pods. */
   retry: 'safekeeper.dev/retry',
-  /** On either kind: RFC 3339 time until which the operator changes nothing. */
+  /** On a cluster or a timeline: the RFC 3339 time until which the operator changes nothing. */
   pausedUntil: 'safekeeper.dev/paused-until',
 } as const;
 
-/** Labels of timelines that the inventory creates. */
+/** Labels of the SafekeeperTimelines that the operator creates for the timelines that it finds (see `spec.inventory`). */
 export const labels = {
   managedBy: 'app.kubernetes.io/managed-by',
   cluster: 'safekeeper.dev/cluster',
@@ -64,13 +67,13 @@ export const labels = {
   timeline: 'safekeeper.dev/timeline',
 } as const;
 
-/** Value of {@link labels.managedBy}. The inventory may prune only objects with this label. */
+/** Value of {@link labels.managedBy}. The operator removes a SafekeeperTimeline only if it has this label. */
 export const MANAGED_BY = 'safekeeper-operator';
 
-/** A cluster's name is a label value of its timelines, and label values have at most 63 characters. */
+/** A cluster's name is used as a label value on its SafekeeperTimelines, and label values have at most 63 characters. */
 export const CLUSTER_NAME_LENGTH_MAX = 63;
 
-/** Labels of an object that the inventory of the cluster `clusterName` creates. */
+/** The labels of a SafekeeperTimeline that the operator creates for the cluster `clusterName`. */
 export function inventoryLabels(clusterName: string, id: TenantTimelineId): Record<string, string> {
   return {
     [labels.managedBy]: MANAGED_BY,
@@ -80,15 +83,16 @@ export function inventoryLabels(clusterName: string, id: TenantTimelineId): Reco
   };
 }
 
-/** Whether the inventory created an object with these labels. */
+/** Whether these labels show that the operator, and not a person, has created the SafekeeperTimeline. */
 export function isMadeByInventory(objectLabels: Readonly<Record<string, string>> | undefined): boolean {
   return objectLabels?.[labels.managedBy] === MANAGED_BY && objectLabels[labels.cluster] !== undefined;
 }
 
 /**
- * Name of the object that the inventory creates for a timeline: `<cluster>-<first 8 of tenant>-<timeline>`, at most 105
- * characters. It is stable, so that two scans or two operators create one object. Two tenants with the same first 8
- * digits and the same timeline id share it, so only the object's spec identifies the timeline.
+ * The name of the SafekeeperTimeline that the operator creates for a timeline: `<cluster>-<first 8 digits of tenant>-<timeline>`, at most
+ * 105 characters. A timeline always gets the same name, so two scans or two operators cannot create two objects for it. But two timelines
+ * get the same name if they have the same id and their tenants' ids begin with the same 8 digits. So only the object's spec identifies the
+ * timeline.
  */
 export function timelineObjectName(clusterName: string, id: Readonly<Record<keyof TenantTimelineId, string>>): string {
   assert(clusterName.length <= CLUSTER_NAME_LENGTH_MAX, 'a cluster name fits a label value');

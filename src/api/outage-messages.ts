@@ -6,13 +6,16 @@ import { cut } from './bounds.ts';
 import type { Outage } from './outages.ts';
 import type { ProtectionStatus } from './protection.ts';
 
-/** For one node and for several. Kubernetes does not store when a Node was deleted. */
+/**
+ * The words for each state of a node, in the singular and the plural. For a deleted Node the message says when the deletion was noticed,
+ * because Kubernetes does not store when it happened.
+ */
 const STATES = {
   NotReady: ['has been NotReady since', 'have been NotReady since'],
   OutOfService: ['has been out of service since', 'have been out of service since'],
   Deleted: ['is gone from Kubernetes, which was noticed at', 'are gone from Kubernetes, which was noticed at'],
   Cordoned: ['has been cordoned since', 'have been cordoned since'],
-  Unknown: ['has not taken its pod since', 'have not taken their pods since'],
+  Unknown: ["has not run the safekeeper's pod since", "have not run the safekeepers' pods since"],
 } as const;
 const BACK = [
   'is ready, but the safekeeper has not started on its volume since',
@@ -21,7 +24,7 @@ const BACK = [
 
 type Group = readonly [Outage, ...Outage[]];
 
-/** Safekeepers with the same state and remedy share a message. */
+/** Groups the outages, so that safekeepers whose nodes have the same state and need the same remedy are reported in one message. */
 export function nodeOutagesOf(protection: ProtectionStatus | undefined): NodeOutage[] {
   const groups = new Map<string, Group>();
   for (const outage of protection?.outages?.filter(isKnown) ?? []) {
@@ -34,7 +37,7 @@ export function nodeOutagesOf(protection: ProtectionStatus | undefined): NodeOut
   return [...groups.values()].map(asOne);
 }
 
-/** The message of a cluster's status, with its nodes. */
+/** Extends the message of a cluster's status with the nodes that are down, and with what to do about them. */
 export function withOutages(
   message: string | undefined,
   address: Address,
@@ -87,7 +90,7 @@ function asOne(group: Group): NodeOutage {
   };
 }
 
-/** The operator of 0.2.0 stores no remedy. */
+/** Derives the remedy for an outage that has none in the status. Release 0.2.0 of the operator does not store the remedy. */
 function remedyOfRelease({ state, silentSince, newDiskAt, heldBy }: Outage): NonNullable<Outage['remedy']> {
   if (heldBy !== undefined) return 'BringBack';
   if (newDiskAt !== undefined) return 'Wait';

@@ -4,17 +4,22 @@ import { bounds } from './bounds.ts';
 import { choice, flag, message, OBJECT_NAME_FORM, patterned, safekeeperId, timestamp } from './fields.ts';
 import { atomicList } from './lists.ts';
 
-/** A safekeeper that cannot run on its volume. The outage ends when it does, whatever the Node says. */
+/**
+ * A safekeeper that cannot run on its volume. The outage lasts until the safekeeper runs again, even if its Node is reported as ready
+ * before then.
+ */
 export type Outage = z.output<typeof outageSchema>;
 export type RetainedVolume = z.output<typeof retainedVolumeSchema>;
-/** Where a safekeeper's last pod ran. It outlives the pod, because the process may. */
+/**
+ * Where a safekeeper's last pod ran. This is kept after the pod is deleted, because the safekeeper's process may still be running there.
+ */
 export type Place = z.output<typeof placeSchema>;
-/** The decision to replace a safekeeper's claim, with all that is needed to finish that. */
+/** The decision to replace a safekeeper's PersistentVolumeClaim, with all data that is needed to finish the replacement. */
 export type NewDisk = z.output<typeof newDiskSchema>;
 
 /**
- * What `repair --new-disk` has decided last, and its earlier decisions for other safekeepers whose new pods may still
- * come.
+ * The latest decision of `repair --new-disk`. The field `earlier` has that command's earlier decisions for other safekeepers, whose new
+ * pods may not have been created yet.
  */
 export type OrderedDisk = z.output<typeof orderedDiskSchema>;
 
@@ -27,7 +32,9 @@ export const outageSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper that is not serving.'),
   node: name().describe('The node on which the safekeeper last ran, if known.').optional(),
   state: choice(['NotReady', 'OutOfService', 'Deleted', 'Cordoned', 'Unknown']).describe('State of that node.'),
-  since: timestamp().describe('When the node entered that state, or else when the operator noticed the state.'),
+  since: timestamp().describe(
+    'When the node entered its current state. If Kubernetes does not record that time: when the operator noticed the state.',
+  ),
   backSince: timestamp()
     .describe(
       'When the node became ready again, if the safekeeper has still not started. Meanwhile, the field state still ' +
@@ -35,7 +42,7 @@ export const outageSchema = z.object({
     )
     .optional(),
   signOfLife: message()
-    .describe('What shows that the safekeeper is still running on that node. Absent while nothing does.')
+    .describe('The evidence that the safekeeper is still running on its node. Absent while there is no such evidence.')
     .optional(),
   silentSince: timestamp()
     .describe(
@@ -53,7 +60,7 @@ export const outageSchema = z.object({
   isPlaceUnchecked: flag()
     .describe(
       'True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is ' +
-        'free for a new volume. The command that the status advises checks that.',
+        'free for a new volume. If you run repair --new-disk, that command looks for a free node itself.',
     )
     .optional(),
   remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])
@@ -105,14 +112,14 @@ const orderedDiskSchema = newDiskSchema.extend({
   earlier: z.array(newDiskSchema).max(bounds.safekeeperCountMax).optional(),
 });
 
-/** The last one first. */
+/** All stored decisions of `repair --new-disk`, newest first. */
 export function ordersIn(ordered: OrderedDisk | undefined): NewDisk[] {
   if (ordered === undefined) return [];
   const { earlier = [], ...last } = ordered;
   return [last, ...earlier];
 }
 
-/** Of the annotation. Undefined for anything that `repair` has not written. */
+/** Parses the annotation `safekeeper.dev/new-disk`. Returns undefined unless the text has the form that `repair` writes. */
 export function parseNewDisk(text: string | undefined): OrderedDisk | undefined {
   try {
     return text === undefined ? undefined : orderedDiskSchema.safeParse(parseJson(text)).data;

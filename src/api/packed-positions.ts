@@ -6,7 +6,8 @@ import { completeBaseline, type KnownPosition, type Positions } from '../domain/
 import { term } from '../domain/term.ts';
 import { ROWS } from './baseline-fields.ts';
 
-// Positions as one line: in memory, in the ledger, in a status and in a roster. As objects they would take five times the space.
+// Encodes a timeline's baseline and its replicas' positions as one line of text, a *packed line*. This form is used in memory, in the
+// ledger, in a status and in a roster, because objects would take five times the space.
 
 const NUMBERS = /^[0-9a-f]{1,16}$/;
 const U32_MAX = 2n ** 32n - 1n;
@@ -20,13 +21,13 @@ export function packPositions({ baseline, replicas }: Positions): string {
     if ('term' in at) parts.push(pack(id, at.commitLsn ?? 0, at.flushLsn, at.term, at.lastLogTerm, at.generation));
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
   }
-  // Earlier releases skip parts that have a name.
+  // Write the remaining fields as `letter=numbers`. Earlier releases skip such words, and so can still read the line.
   for (const [name, { codec, packed }] of WORDS)
     if (baseline?.[name] !== undefined) parts.push(`${packed}=${pack(...codec.toNumbers(baseline[name]))}`);
   return parts.join(' ');
 }
 
-/** Leaves out what is malformed. */
+/** Decodes a line that `packPositions` has written. Malformed parts are left out. */
 export function unpackPositions(line: string): Positions {
   const parts = line.split(' ');
   const [first = [], ...rest] = parts.map(numbersOf);
@@ -52,7 +53,10 @@ function numbersOf(part: string): bigint[] {
   return numbers.every((digits) => NUMBERS.test(digits)) ? numbers.map((digits) => BigInt(`0x${digits}`)) : [];
 }
 
-/** Whether two lines differ in more than the time of the last read, which also changes for a timeline at rest. */
+/**
+ * Whether two encoded lines differ in anything but the time of the last read. That time is ignored, because it changes even for an idle
+ * timeline.
+ */
 export function havePositionsChanged(before: string, after: string): boolean {
   return before !== after && before.replace(READ_TIME, '$1') !== after.replace(READ_TIME, '$1');
 }
@@ -61,7 +65,10 @@ function pack(...numbers: readonly (bigint | number)[]): string {
   return numbers.map((number) => number.toString(16)).join(':');
 }
 
-/** The first word. The earliest releases wrote, and read, only its first three numbers. */
+/**
+ * Encodes the first word of the line, which has the baseline's main fields. The earliest releases write and read only the first three
+ * numbers of that word.
+ */
 function packBaseline(baseline: Baseline): string {
   const numbers: bigint[] = [];
   for (const [name, { codec }] of HEAD) {

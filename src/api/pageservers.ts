@@ -26,7 +26,7 @@ export const pageserversSchema = withRule(
     tokenSecretRef: tokenSecretRefSchema.optional(),
     autoRescue: flag()
       .describe(
-        'Whether the operator rescues a timeline that has lost its quorum without asking you. It does so only if no known ' +
+        'Whether the operator starts a rescue without asking you when a timeline has lost its quorum. It does so only if no known ' +
           'commit is lost, and if the timeline was idle before the loss or its compute has reconnected since. A lost volume ' +
           'that turns up after the rescue cannot be used again.',
       )
@@ -38,7 +38,7 @@ export const pageserversSchema = withRule(
     message: 'must have at most one of urls and pods',
   },
 ).describe(
-  "Neon's pageservers. With them the operator notices replicas that lack WAL which a pageserver has already read, " +
-    'and can rescue a timeline that has lost all its replicas. Only a rescue changes anything on a pageserver. When ' +
+  "Where Neon's pageservers are. The operator needs this field to notice that a replica lacks WAL which a pageserver has read, " +
+    'and to rescue a timeline that has lost all its replicas. Only a rescue changes anything on a pageserver. When ' +
     'absent, the operator asks no pageserver.',
 );

@@ -5,10 +5,11 @@ import { timelineSpecSchema, type TimelineSpec } from './timeline-spec.ts';
 import { timelineStatusSchema, type SafekeeperTimelineStatus } from './timeline-status.ts';
 
 /**
- * Why an object is invalid. The API server refuses such objects, unless they or the CRD are older than the rule.
+ * Why an object is invalid. The API server normally refuses invalid objects. But an object may have been stored before a validation rule
+ * was added, or the installed CRD may still lack that rule.
  */
 export interface SpecProblem {
-  /** `spec.safekeepers[0].url` */
+  /** The path of the invalid field, such as `spec.safekeepers[0].url`. */
   readonly path: string;
   /** One sentence with the path and the accepted form. */
   readonly message: string;
@@ -29,7 +30,10 @@ export function parseTimelineStatus(object: unknown): Result<SafekeeperTimelineS
   return parsePart(object, 'status', statusOrEmptySchema);
 }
 
-/** Caches by the object's own spec, which nothing changes: indexes and reconciles ask for each spec many times. */
+/**
+ * Creates a parser that caches its results, because indexes and reconciles ask for each spec many times. The cache's key is the JavaScript
+ * object of the spec, which is never modified.
+ */
 function specParser<Spec extends z.ZodType>(schema: Spec): Parser<z.output<Spec>> {
   const cache = new WeakMap<object, Result<z.output<Spec>, SpecProblem>>();
   return (object) => {
@@ -51,13 +55,15 @@ function parsePart<Part extends z.ZodType>(
   return parsed.success ? ok(parsed.data) : err(describeProblem(part, parsed.error));
 }
 
-/** For values without their own message: objects, and texts without a form. */
+/**
+ * The message for a missing value or a wrong type, in fields that define no message of their own: objects, and strings without a pattern.
+ */
 function describeTypeIssue(issue: { readonly code?: string; readonly input?: unknown; readonly expected?: unknown }) {
   if (issue.code !== 'invalid_type') return undefined;
   return issue.input === undefined ? 'is required' : `must be of type ${String(issue.expected)}`;
 }
 
-/** Only the first problem; the next one appears when that is corrected. */
+/** Describes only the first problem. The next problem is reported once the first has been corrected. */
 function describeProblem(part: string, error: z.ZodError): SpecProblem {
   const [issue] = error.issues;
   const path = [part, ...(issue?.path ?? [])]

@@ -8,9 +8,12 @@ export type Pause =
   | { readonly kind: 'running' }
   /** Paused by `spec.paused`, until a person changes it. */
   | { readonly kind: 'paused' }
-  /** Paused by the annotation until its time. */
+  /** Paused by the annotation `safekeeper.dev/paused-until`, until the time that it names. */
   | { readonly kind: 'paused-until'; readonly untilMs: number }
-  /** The annotation is unreadable. Its author wanted a pause, so the object is paused until it is corrected. */
+  /**
+   * The annotation `safekeeper.dev/paused-until` has no valid time. Whoever set it wanted a pause, so the object stays paused until the
+   * annotation is corrected.
+   */
   | { readonly kind: 'unreadable'; readonly message: string };
 
 const RFC_3339 = /^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$/;
@@ -30,12 +33,12 @@ export function readPause(paused: boolean, metadata: Pick<ObjectMetadata, 'annot
   return untilMs > nowMs ? { kind: 'paused-until', untilMs } : { kind: 'running' };
 }
 
-/** Time in ms until a pause ends by itself; infinite for other pauses, and without one. */
+/** The time in ms until the pause ends by itself. Infinity if the pause has no end time, or if there is no pause. */
 export function endsAfterMs(pause: Pause, nowMs: number): number {
   return pause.kind === 'paused-until' ? pause.untilMs - nowMs : Number.POSITIVE_INFINITY;
 }
 
-/** Reason of the pause for people; undefined without one. `what` is the kind of the paused object. */
+/** A sentence that says why the object is paused; undefined if it is not paused. `what` is the kind of the object. */
 export function describePause(pause: Pause, what: 'cluster' | 'timeline'): string | undefined {
   switch (pause.kind) {
     case 'running':

@@ -3,13 +3,13 @@ import type { PodDiscovery } from './discovery.ts';
 import { assertNever } from '../base/assert.ts';
 import type { AsJson } from '../base/json.ts';
 
-// What `spec.discovery.pods` says about a pod.
+// Applies `spec.discovery.pods` to a pod: whether the pod is selected, and at which URL it is reached.
 
 export type PodSelector = PodDiscovery['selector'];
-/** As in Kubernetes' own objects. A {@link PodSelector} is one, too. */
+/** A label selector as Kubernetes' own objects have it. Every {@link PodSelector} is also a valid `LabelSelector`. */
 export type LabelSelector = AsJson<V1LabelSelector>;
 
-/** In the syntax of kubectl. */
+/** Formats a selector in the syntax of `kubectl --selector`. */
 export function formatSelector({ matchLabels = {}, matchExpressions = [] }: PodSelector): string {
   const labels = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`);
   const expressions = matchExpressions.map(({ key, operator, values = [] }) => {
@@ -56,7 +56,7 @@ export function matchesSelector(
   );
 }
 
-/** Undefined while the pod has no address. */
+/** The URL of the pod's HTTP API; undefined while the pod has no IP address. */
 export function urlOf(
   { metadata, status }: { readonly metadata: { readonly name: string }; readonly status?: { readonly podIP?: string } },
   namespace: string,

@@ -4,7 +4,10 @@ import { listMap, listSet } from './lists.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
 
-/** Risks that a user may choose to live with. With any other finding the next pod would not heal its disk. */
+/**
+ * The findings that a user may accept in `acceptedFindings`. The other findings cannot be accepted, because they mean that a new pod would
+ * not refill its empty disk.
+ */
 const ACCEPTABLE_FINDINGS = [
   'MajorityOnOneNode',
   'MajorityInOneZone',

@@ -19,7 +19,9 @@ import { seedSchema } from './rescue.ts';
 import { partsSchema } from './command.ts';
 
 export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
-/** What the operator has learned from a running safekeeper, for the day when its disk is empty. */
+/**
+ * What the operator has learned about a running safekeeper, such as its id. It is stored because an empty disk no longer has these facts.
+ */
 export type Identity = z.output<typeof identitySchema>;
 export type RestoreEntry = z.output<typeof restoreEntrySchema>;
 export type QuarantineEntry = z.output<typeof quarantineEntrySchema>;
@@ -35,27 +37,42 @@ export type StoredFinding = z.output<typeof findingSchema>;
 /** Type of the condition that says whether a lost disk would be healed. */
 export const PROTECTED = 'Protected';
 
-/** What the operator writes on safekeeper pods. The value of each label is the name of the cluster. */
+/** The labels and annotations that are set on safekeeper pods. The value of each label is the name of the cluster. */
 export const podMarks = {
   /** Label: the safekeeper had all its replicas after the pod started. The disruption budget counts these pods. */
   verified: 'safekeeper.dev/verified',
-  /** Annotation: how often its containers had been restarted then, if at all. */
+  /** Annotation: how often the pod's containers had restarted when the pod got the label `verified`. Absent if they had not restarted. */
   verifiedAfter: 'safekeeper.dev/verified-after-restarts',
-  /** Label: the pod's StatefulSet or ReplicaSet may not delete it. */
+  /** Label: the pod must not be deleted by its StatefulSet or ReplicaSet. */
   guarded: 'safekeeper.dev/guarded',
   /** Annotation: the roster for `restore`. */
   roster: 'safekeeper.dev/roster',
-  /** Annotation, on the first pod by name: the UID of the pod that was last allowed to go, and when. */
+  /**
+   * Annotation: the lock that lets only one pod be removed at a time. It has the UID of the pod whose removal was last allowed, and the
+   * time of that permission. It is set on the pod whose name sorts first.
+   */
   turn: 'safekeeper.dev/turn',
-  /** Annotation, by `repair --timeline`: replicas that the next pod replaces, as tenant/timeline with commas. */
+  /**
+   * Annotation, set by `repair --timeline`: the replicas that `restore` has to replace in the safekeeper's next pod. The value is a
+   * comma-separated list of tenant/timeline.
+   */
   repair: 'safekeeper.dev/repair',
-  /** Annotation, by a person: the id of a safekeeper that has been down for as long as the operator has run. */
+  /**
+   * Annotation, set by a person: the id of the pod's safekeeper. It is needed if the safekeeper has been down ever since the operator
+   * started, so that the operator could not ask for the id.
+   */
   id: 'safekeeper.dev/id',
-  /** Annotation, by an advised command: the seals of the pod's report that it has lifted. */
+  /**
+   * Annotation: which of the seals that `restore` has reported were removed by a person. The command that the operator recommends for
+   * removing seals also sets this annotation.
+   */
   lifted: 'safekeeper.dev/lifted',
-  /** Annotation: the admission policy has added `restore` (`Policy`), and the webhook has then put its own in place (`Webhook`). */
+  /**
+   * Annotation: `Policy` if the MutatingAdmissionPolicy has added `restore` to the pod. `Webhook` if the webhook has then replaced that
+   * container with its own version.
+   */
   injectedBy: 'safekeeper.dev/injected-by',
-  /** Annotation, only in dry runs: what the webhook shall do. */
+  /** Annotation, only on pods in dry runs: what the operator asks its webhook to do with the pod (see `DryRunOrder`). */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;
 
@@ -63,7 +80,10 @@ export const FINDING_COUNT_MAX = 32;
 export const POD_EVENTS_MAX = 30;
 export const REPAIR_TIMELINES_MAX = 1_000;
 export const BAD_REPLICAS_MAX = 50;
-/** Each is about 200 bytes in the status, and in the annotation of every pod. */
+/**
+ * The most timelines that the status and the roster list by name. Each timeline takes about 200 bytes in the status, and in the roster of
+ * every pod.
+ */
 export const NAMED_TIMELINES_MAX = 500;
 const PATH_LENGTH_MAX = 1024;
 export const HOST_LENGTH_MAX = 253;
@@ -89,7 +109,9 @@ export const timelineGroupSchema = z.object({
     .describe('Written by earlier releases only: members that were never seen to have these timelines.')
     .optional(),
   successors: listSet(safekeeperId(), bounds.memberCountMax)
-    .describe('Members that take the place of a replaced one, and get their first copy from the operator.')
+    .describe(
+      'Members that take the place of a replaced safekeeper. The operator makes their first copy of these timelines.',
+    )
     .optional(),
   hasGeneration: flag().describe('True if these timelines have a membership configuration.').optional(),
   isDeleted: flag().describe('True if the operator has seen that these timelines were deleted.').optional(),
@@ -254,7 +276,9 @@ export const protectionStatusSchema = z
       .optional(),
     withheld: z
       .object({
-        reason: cause().describe('Why new pods get no restore container, as the reason of an entry in findings.'),
+        reason: cause().describe(
+          'Why new pods get no restore container. The entry in findings with the same reason has the details.',
+        ),
         message: message().describe('How the restore container has failed in a pod.').optional(),
         image: z
           .string()
@@ -358,7 +382,7 @@ export const protectionStatusSchema = z
   })
   .describe('Whether a lost disk would be healed, and what the restore container has done.');
 
-/** What `restore` needs of these facts. */
+/** Selects the facts about a timeline's members that `restore` needs, in the form in which the roster stores them. */
 export function groupOf(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> {
   const { members, holders, replaced, hasMoved, isConfigured, deletedOn, needsSeeds } = memberFacts;
   if (deletedOn.length > 0) return { isDeleted: true };
@@ -377,7 +401,10 @@ export function isUnderWay(repair: Repair | undefined): boolean {
   return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true);
 }
 
-/** While a safekeeper that was never seen lacks its pod, nothing is safe and no other may stop. */
+/**
+ * The finding that a pod is missing whose safekeeper the operator has never seen. While this finding exists, the cluster is not reported as
+ * ready, and no other safekeeper may be stopped.
+ */
 export function findMissingPod(protection: ProtectionStatus | undefined): StoredFinding | undefined {
   return protection?.findings.find(({ reason }) => reason === 'PodMissing');
 }

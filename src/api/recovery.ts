@@ -23,7 +23,7 @@ export interface RecoverySettings extends TimelineRecoverySettings {
   readonly maxLostPercent: number;
 }
 
-/** A timeline's own settings. Undefined means that the cluster's applies. */
+/** A timeline's own settings. For a setting that is undefined, the cluster's value applies. */
 export type RecoveryOverride = {
   readonly [Setting in keyof TimelineRecoverySettings]?: TimelineRecoverySettings[Setting] | undefined;
 };
@@ -82,9 +82,9 @@ export const recoverySchema = z
       .prefault('50%'),
     maxLost: text(PERCENT_FORM)
       .describe(
-        'Storm brake: no recovery starts after more than this share of the timelines was lost on several ' +
-          'safekeepers within one grace period, because that looks like a mistake, not like a lost disk. A single ' +
-          'safekeeper may lose everything.',
+        'Storm brake: no recovery starts after more than this share of the timelines has lost replicas, on several ' +
+          'safekeepers and within one grace period. That looks like a mistake, not like a lost disk. Losses on a single ' +
+          'safekeeper never turn the brake on, however many they are.',
       )
       .prefault('5%'),
   })
@@ -132,7 +132,7 @@ export const recoveryOverrideSchema = z
     }),
   );
 
-/** Settings of a timeline: its cluster's, except where its own `spec.recovery` differs. */
+/** The recovery settings that apply to a timeline: those in the timeline's own `spec.recovery`, and the cluster's for all the rest. */
 export function effectiveRecovery(cluster: RecoverySettings, timeline: RecoveryOverride): RecoverySettings {
   return {
     ...cluster,

@@ -25,7 +25,8 @@ import {
 import { atomicList } from './lists.ts';
 import { invocationSchema } from './command.ts';
 
-// A rescue as the status stores it, and a seed as the roster names it. stored-rescue.ts converts a rescue that was decided.
+// The schemas of a rescue in a timeline's status, and of a seed in a pod's roster. stored-rescue.ts converts between the status and the
+// state of a rescue that has begun.
 
 export type RescueEntry = z.output<typeof rescueSchema>;
 export type RescueNotes = z.output<typeof rescueNotesSchema>;
@@ -84,7 +85,8 @@ export const rescueSchema = z
       .string()
       .max(bounds.proposalIdLengthMax)
       .describe(
-        "Id of the rescue's plan. It is a hash of the timeline, the origin of the WAL, keepLsn, and everything that is given up.",
+        "Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of keepLsn, and of " +
+          'everything that is given up.',
       ),
     decision: z
       .string()
@@ -99,7 +101,8 @@ export const rescueSchema = z
         'later WAL in remote storage. Replaying: the pageserver reads that WAL. Feeding: the pageserver reads the WAL of ' +
         'the safekeeper in source. Seeding: the members get new replicas without WAL. Resuming: a compute that still runs ' +
         'is reconnected. Appending: a WAL record is written, so that Postgres can start. Done: the rescue has finished. ' +
-        'Abandoned: it was cancelled, or more or less WAL is left than planned. Retired: the timeline was given up.',
+        'Abandoned: the rescue was cancelled, or the WAL that is left turned out to be more, or less, than planned. ' +
+        'Retired: the timeline was given up.',
     ),
     startedAt: timestamp().describe('When the rescue began.').optional(),
     since: timestamp().describe('When the phase began.').optional(),
@@ -124,9 +127,13 @@ export const rescueSchema = z
     times: z
       .object({
         lastKept: timestamp().describe('Time of the last commit that the pageserver has.').optional(),
-        lastSeen: timestamp().describe('When the operator last read the furthest known commit.').optional(),
+        lastSeen: timestamp()
+          .describe('When the operator last saw a replica report the latest known commit.')
+          .optional(),
         lostAfter: timestamp().describe('The lost commits were made after this time.').optional(),
-        lostUntil: timestamp().describe('When the operator first read the last of the lost commits.').optional(),
+        lostUntil: timestamp()
+          .describe('The lost commits were made before this time, at which the operator first saw the last of them.')
+          .optional(),
         pageserverStarted: timestamp().describe("When the pageserver's process started.").optional(),
       })
       .describe('When the kept and the lost commits were made, as far as that is known.')
@@ -145,8 +152,8 @@ export const rescueSchema = z
       .optional(),
     refusesUnseenCompute: flag()
       .describe(
-        'True in a plan that lets a running compute continue only if the operator has seen its term. Any other compute may have ' +
-          'started on outdated replicas.',
+        "True in a plan that lets a running compute continue only if the operator has seen that compute's term before. A compute " +
+          'with any other term may have started on outdated replicas.',
       )
       .optional(),
     skipsRemoteWal: flag()
@@ -157,7 +164,7 @@ export const rescueSchema = z
     restarts: ids().describe('Members whose pods the rescue will restart.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(
-        'Branches of this timeline that begin after lsn. They are lost, unless remote storage or a running compute has ' +
+        'Branches whose branch point lies after the LSN in the field lsn. They are lost, unless remote storage or a running compute has ' +
           'the WAL up to their branch point.',
       )
       .optional(),
@@ -199,7 +206,8 @@ export const rescueSchema = z
     ),
     walReplacedBytes: count()
       .describe(
-        'The part of walLostBytes that lies before lsn: there, different WAL has replaced the lost WAL. Absent if 0.',
+        'How many of the bytes in walLostBytes were lost because different WAL was written at the same LSNs. These bytes lie ' +
+          'before the LSN in the field lsn. Absent if 0.',
       )
       .optional(),
     walForeignBytes: count()
@@ -216,8 +224,8 @@ export const rescueSchema = z
         'that WAL up.',
     ),
     deletes: ids().describe(
-      'Members whose outdated replica the rescue deletes, because their pods have no restore container that could move ' +
-        'it to quarantine/.',
+      'Members on which the rescue deletes an outdated replica. Their pods have no restore container that could move ' +
+        'the replica to quarantine/ instead.',
     ),
     refusal: choice(REFUSALS).describe('Why the rescue cannot go on.').optional(),
     problem: message().describe('What a person has to resolve before the rescue can go on.').optional(),
@@ -332,7 +340,10 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
   };
 }
 
-/** What the next plan has to know of a stored one that was not carried out. */
+/**
+ * The parts of the stored rescue that are needed to make the next plan. Undefined unless the stored rescue is only planned, or was
+ * abandoned.
+ */
 export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | undefined {
   if (entry?.phase !== 'Planned' && entry?.phase !== 'Abandoned') return undefined;
   return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
@@ -394,12 +405,18 @@ function optionalLsn(value: Lsn | undefined): string | undefined {
   return value === undefined ? undefined : formatLsn(value);
 }
 
-/** Whether `rescue` would begin the plan without any flag, unless the timeline is paused. */
+/**
+ * Whether the command `rescue` can start this plan without further flags, such as `--gone`. This function does not check whether the
+ * timeline is paused.
+ */
 export function isDecidable(entry: RescueEntry | undefined): boolean {
   return entry?.decision !== undefined && entry.absent.length + entry.deletes.length === 0;
 }
 
-/** True from the plan on, so that `restore` knows it before the first exclusion. */
+/**
+ * Whether a rescue that creates seeds is planned or under way. A mere plan counts too, so that `restore` learns of the rescue before the
+ * rescue excludes any member. An excluded member responds "deleted", which `restore` must not mistake for a deletion of the timeline.
+ */
 export function needsSeeds(entry: RescueEntry | undefined): boolean {
   return entry !== undefined && entry.survivor === undefined && !['Done', 'Abandoned', 'Retired'].includes(entry.phase);
 }

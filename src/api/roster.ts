@@ -3,84 +3,102 @@ import { bounds } from './bounds.ts';
 import { count, message, safekeeperId } from './fields.ts';
 import { acceptedLossSchema, timelineGroupSchema } from './protection.ts';
 
-// What the operator and the `restore` container tell each other. Pods outlive upgrades: only add optional fields,
-// and never widen the meaning of one, because an older container acts on it without knowing the new fields.
+// The data that the operator and the `restore` container exchange. After an upgrade of the operator, existing pods still have the older
+// container. So add only optional fields, and never widen the meaning of a field: an older container would act on that field without
+// knowing the new fields.
 
-/** The cluster as one pod needs to know it. The pod reads it from its own annotation, without access to any API. */
+/**
+ * What `restore` in one pod needs to know about the cluster. `restore` reads the roster from its pod's annotation, and needs no access to
+ * the Kubernetes API.
+ */
 export type Roster = z.output<typeof rosterSchema>;
 export type RosterPeer = Roster['peers'][number];
-/** The container's termination message. */
+/** The report that `restore` leaves for the operator, as its container's termination message. */
 export type RestoreReport = z.output<typeof reportSchema>;
 
-/** Raise it when a container that is left as it was protects less than today's. `check` then prints its patch. */
+/**
+ * The revision of the `restore` container. Raise it whenever an existing container, if left unchanged, would protect less than the
+ * container of this release. For containers with a lower revision, `check` prints a patch that updates them.
+ */
 export const CONTAINER_REVISION = 3;
 
 /**
- * The variable with the safekeeper's `--remote-storage`, and the prefix of those that the container has from the safekeeper's.
- * Only a rescue reads them. As a flag, or under their own names, they would change every start.
+ * The environment variables through which `restore` reaches the safekeeper's remote storage. `STORAGE_VARIABLE` has the value of the
+ * safekeeper's `--remote-storage`. Variables that are copied from the safekeeper's container get `INHERITED_PREFIX` before their names.
+ *
+ * `restore` reads these variables only for a rescue. If the settings were passed as a flag, or under their original names, they would
+ * affect every start of the pod.
  */
 export const STORAGE_VARIABLE = 'RESCUE_REMOTE_STORAGE';
 export const INHERITED_PREFIX = 'RESCUE_ENV_';
 
 const peerSchema = z.object({
-  /** Absent for a pod that has never reported one. */
+  /** The peer's safekeeper id. Absent if the peer's pod has never reported an id. */
   id: safekeeperId().optional(),
-  /** Absent while it has no pod with an address. */
+  /** The address of the peer's HTTP API. Absent while the peer has no pod with an IP address. */
   url: z.url({ protocol: /^https?$/ }).optional(),
-  /** The IP address for the host name of `url`, because DNS may know only ready pods. */
+  /** The IP address of the host in `url`. It is given here because DNS may resolve only the names of ready pods. */
   ip: z.string().optional(),
-  /** By a DNS name that also leads to its next pod. */
+  /** The peer's address with a DNS name that stays valid when the peer's pod is replaced. */
   stableUrl: z.url({ protocol: /^https?$/ }).optional(),
-  /** No timeline is known to belong there, so nobody waits for it. */
+  /** True if no timeline is known to belong on this peer, so that `restore` does not wait for the peer. */
   isSpare: z.boolean().optional(),
-  /** Its pod is created only when this one is ready. */
+  /** True if the peer's pod is created only after the pod with this roster is ready, as in an OrderedReady StatefulSet. */
   startsLater: z.boolean().optional(),
 });
 
 const rosterSchema = z.object({
-  /** Of this pod's safekeeper; absent when it is not known. */
+  /** The id of this pod's safekeeper; absent when it is not known. */
   id: safekeeperId().optional(),
-  /** Of the pod that it was written for; a name that is generated is absent at first. */
+  /**
+   * The namespace and the name of the pod for which the roster was written. `pod` is absent while Kubernetes has yet to generate the pod's
+   * name.
+   */
   namespace: z.string().optional(),
   pod: z.string().optional(),
-  /** The pod's address when the roster was written. With another one, those of the peers may be outdated, too. */
+  /**
+   * The pod's IP address when the roster was written. If the pod's address has changed since, the peers' addresses may be out of date too.
+   */
   podIp: z.string().optional(),
   peers: z.array(peerSchema).max(2 * bounds.safekeeperCountMax),
   /** Safekeepers that are gone for good. */
   replaced: z.array(safekeeperId()),
-  /** The safekeepers that take their places. Absent in a roster of release 0.3.0 or earlier. */
+  /** The successors of the safekeepers in `replaced`. Absent in a roster of release 0.3.0 or earlier. */
   successors: z.array(safekeeperId()).optional(),
-  /** Members of timelines without a membership configuration. */
+  /** The sets of members that are in use by timelines without a membership configuration. */
   memberSets: z.array(z.array(safekeeperId())),
-  /** No safekeeper is known to have ever had a timeline. */
+  /** True if no safekeeper is known to have ever had a timeline. */
   isNew: z.boolean(),
-  /** Every member of a timeline is among the known safekeepers. */
+  /** True if the operator knows every safekeeper that is a member of any timeline. */
   isComplete: z.boolean(),
-  /** The operator never restarts this pod, so nothing would replace a seal. */
+  /** True if the operator never restarts this pod. A seal would then stay, because only a restart replaces it with a copy. */
   isUnmanaged: z.boolean().optional(),
   /** Replicas to replace, as tenant/timeline. */
   repair: z.array(z.string()).optional(),
-  /** Whether there are timelines now, and those that the operator names. */
+  /** `hasTimelines`: whether the cluster has any timelines. `namesAllTimelines`: whether the field `timelines` lists all of them. */
   hasTimelines: z.boolean().optional(),
   namesAllTimelines: z.boolean().optional(),
-  /** Whose ledger counts, and whether that has every timeline. */
+  /**
+   * `clusterUid`: the UID of the SafekeeperCluster whose ledger `restore` has to read. `storesAllTimelines`: whether that ledger lists
+   * every timeline.
+   */
   clusterUid: z.string().optional(),
   storesAllTimelines: z.boolean().optional(),
   timelines: z.array(timelineGroupSchema).optional(),
   acceptedLosses: z.array(acceptedLossSchema).optional(),
-  /** The name that the peers' certificates carry. */
+  /** The host name that the peers' TLS certificates must contain. */
   serverName: z.string().optional(),
 });
 
 const reportSchema = z.object({
-  /** {@link CONTAINER_REVISION} of its release; absent up to 0.1.1. */
+  /** The {@link CONTAINER_REVISION} of the container that wrote this report. Absent in reports of release 0.1.1 or earlier. */
   revision: count().optional(),
   restored: count(),
   bytes: count(),
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),
   /**
-   * `timelines` has the ids of the first ones, and `ends` the LSNs at which their replicas in quarantine end. `isManaged`: the container
-   * reads a roster, so the operator may restart it.
+   * The timelines that `restore` has sealed. `timelines` has the ids of the first few. `ends` has, for each of those, the LSN at which its
+   * replica in quarantine ends. `isManaged` means that the container reads a roster, so the operator may restart the pod.
    */
   sealed: z
     .object({
@@ -90,7 +108,10 @@ const reportSchema = z.object({
       isManaged: z.boolean(),
     })
     .optional(),
-  /** Why it has left `count` timelines incomplete, or has ended with an error. `timelines` has the ids of the first ones. */
+  /**
+   * Why `restore` has left `count` timelines incomplete, or has ended with an error. `timelines` has the ids of the first few of those
+   * timelines.
+   */
   failure: z
     .object({
       reason: z.string(),
@@ -100,41 +121,48 @@ const reportSchema = z.object({
       timelines: z.array(z.string()),
     })
     .optional(),
-  /** What it has tried beside its work. Absent when it knew no peer. */
+  /**
+   * The result of a test whether `restore` can reach its peers. The test runs alongside the container's other work. Absent if `restore`
+   * knew no peer.
+   */
   proof: z
     .object({
-      /** Peers that have let it read their timelines. */
+      /** The number of peers that allowed `restore` to read their list of timelines. */
       reached: count(),
-      /** The first ones that did not respond. */
+      /** The first few peers that did not respond. */
       unreached: z.array(z.object({ url: z.string(), problem: message() })),
-      /** Whether one has streamed WAL to it, and otherwise why not, if it has tried. */
+      /** Whether any peer has streamed WAL to `restore`. If streaming was tried and has failed, `streamProblem` says why. */
       streams: z.boolean(),
       streamProblem: message().optional(),
     })
     .optional(),
-  /** Why the container could not have refilled this disk. */
+  /** Why `restore` would be unable to refill this disk if the disk were empty. */
   problem: message().optional(),
 });
 
-/** The roster for a time when no operator says where the peers are. Nobody confirms a rescue's decisions then either. */
+/**
+ * Adapts a roster for use while no operator keeps it up to date. The peers are then addressed by their DNS names. Decisions to accept lost
+ * commits are removed, because no operator can confirm that they still apply.
+ */
 export function withStableUrls({ podIp: _podIp, acceptedLosses: _acceptedLosses, ...roster }: Roster): Roster {
-  // The name of its own safekeeper leads to this very pod.
+  // Leave out the entry for this safekeeper's previous pod, because the DNS name in that entry would lead to the present pod itself.
   const others = roster.peers.filter(({ id }) => id === undefined || id !== roster.id);
   return { ...roster, peers: others.map((peer) => ({ ...peer, url: peer.stableUrl, ip: undefined })) };
 }
 
-/** Undefined for any other text. */
+/** Returns undefined unless the text is a valid roster. */
 export function parseRoster(text: string): Roster | undefined {
   return parseJson(rosterSchema, text);
 }
 
-/** Undefined for any other text. */
+/** Returns undefined unless the text is a valid report of `restore`. */
 export function parseRestoreReport(text: string): RestoreReport | undefined {
   return parseJson(reportSchema, text);
 }
 
 function parseJson<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
-  // The usual case, for which an exception would cost more than all else.
+  // Empty text is the usual case. Return early, because the exception from `JSON.parse` would take longer than all the rest of this
+  // function.
   if (text === '') return undefined;
   try {
     return schema.parse(JSON.parse(text));

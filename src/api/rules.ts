@@ -3,7 +3,7 @@ import type { z } from 'zod';
 /** A CEL rule that the API server checks. */
 export interface CelRule {
   readonly cel: string;
-  /** Completes "<field> …". */
+  /** The error message, worded to follow the field's name, such as `must be …`. */
   readonly message: string;
 }
 
@@ -17,9 +17,7 @@ export function celRules(...rules: readonly CelRule[]) {
   return { 'x-kubernetes-validations': rules.map(({ cel, message }) => ({ rule: cel, message })) };
 }
 
-/**
- * Adds rules to a schema. Call it at most once per schema, because a second call would replace the first rule's CEL.
- */
+/** Adds rules to a schema. Call it at most once per schema, because a second call would replace the CEL rules of the first call. */
 export function withRule<Schema extends z.ZodType>(schema: Schema, ...rules: Array<Rule<z.output<Schema>>>): Schema {
   return rules.reduce((refined, { holds, message }) => refined.refine(holds, message), schema).meta(celRules(...rules));
 }

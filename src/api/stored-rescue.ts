@@ -16,8 +16,10 @@ import { FINGERPRINT, GENERATION } from './baseline-codecs.ts';
 import { toSafekeeperId } from './fields.ts';
 import { boundPartsOf, planEntry, type RescueEntry, type RescueNotes, toCount } from './rescue.ts';
 
-// Converts between a rescue and its flat form in `status.rescue` and `status.internal.rescue`, which all releases share. That form
-// has no way: a `survivor` implies it. Nor has it the phase `Finalizing`, which it stores as `Uploading` with `isReplayed`.
+// Converts between the state of a rescue and its stored form in `status.rescue` and `status.internal.rescue`. All releases use the same
+// stored form. It differs from the state in two points:
+// - It has no field `way`. If `survivor` is set, the rescue copies a survivor. Otherwise the rescue creates seeds.
+// - It has no phase `Finalizing`. That phase is stored as `Uploading`, with `isReplayed` set.
 
 export interface StoredRescue {
   readonly entry: RescueEntry;
@@ -38,7 +40,8 @@ export function storeRescue(rescue: Rescue): StoredRescue {
   } = (rescue.way === 'Survivor' ? rescue.detour : rescue) ?? {};
   const isReplayed = hasReplayed(rescue);
   const lastCommits = rescue.way === 'Pageserver' ? rescue.lastCommits : undefined;
-  // After the replay, `lsn` includes all remote WAL that could be used. A compute that has resumed has sent the rest.
+  // Once the pageserver has read the WAL in remote storage, `lsn` includes the usable part of that WAL, so `remoteLsn` is ignored. If the
+  // compute has resumed, it has sent all WAL after `lsn` again, so only the replaced bytes are lost.
   const lostBytes =
     compute === 'Resumed'
       ? rescue.replacedBytes
@@ -68,8 +71,10 @@ export function storeRescue(rescue: Rescue): StoredRescue {
 }
 
 /**
- * Undefined for a plan that waits for its decision. No release stores a phase of one way with the fields of the other. Such an entry
- * counts as abandoned, because it does not say what was decided.
+ * Reads a rescue from the status. Returns undefined if there is none, or if it is only a plan that waits for a person's decision.
+ *
+ * An entry can contradict itself, for example with the phase `Copying` but without a survivor. No release stores such an entry. It counts
+ * as an abandoned rescue, because it does not show what was decided.
  */
 export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}): Rescue | undefined {
   if (entry === undefined || entry.phase === 'Planned') return undefined;
@@ -111,7 +116,8 @@ function pageserverRescueOf(entry: Begun, notes: RescueNotes): PageserverRescue 
   } as const;
   const { source, remoteLsn } = facts;
   const ownTerm = parseTerm(notes.ownTerm ?? '');
-  // A phase that lacks its field goes back to the upload, which finds the source or the remote WAL again.
+  // The phase `Feeding` needs `source`, and `Replaying` needs `remoteLsn`. If that field is missing, the rescue goes back to waiting for
+  // the pageserver's upload. From there it finds the source or the WAL in remote storage again.
   const upload = { ...facts, phase: isReplayed ? 'Finalizing' : 'Uploading' } as const;
   switch (phase) {
     case 'Uploading':

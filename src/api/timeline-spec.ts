@@ -14,8 +14,8 @@ export interface TimelineSpec {
   readonly clusterName: string;
   readonly id: TenantTimelineId;
   /**
-   * Undefined: the members come from the replicas' configuration, from the status, or are all safekeepers of a cluster
-   * of at most three.
+   * If this is undefined, the members are taken from the replicas' membership configuration, or else from the status. Without either, all
+   * safekeepers of the cluster are members, provided that the cluster has at most three.
    */
   readonly members: readonly SafekeeperId[] | undefined;
   readonly recovery: RecoveryOverride;

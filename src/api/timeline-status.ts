@@ -36,7 +36,7 @@ const REPLICA_STATES = [
 const FENCING_METHODS = ['ByTerms', 'ByGrace'] as const satisfies readonly Fencing[];
 const RECOVERY_OUTCOMES = ['Recovered', 'Failed', 'Cancelled'] as const;
 
-/** LSNs, terms and generations are strings. */
+/** The status of a SafekeeperTimeline. LSNs, terms and generations are stored as strings. */
 export type SafekeeperTimelineStatus = z.output<typeof timelineStatusSchema>;
 export type BaselineEntry = z.output<typeof baselineSchema>;
 export type ReplicaEntry = z.output<typeof replicaSchema>;
@@ -84,11 +84,13 @@ const replicaSchema = z.object({
     .describe('Start time of the safekeeper process that has reported the loss since lostSince.')
     .optional(),
   wasHollow: flag()
-    .describe('True if the replica was Hollow and may still be: its current state, such as Unreachable, does not tell.')
+    .describe(
+      'True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it is still hollow.',
+    )
     .optional(),
   wasDamaged: flag()
     .describe(
-      'True if the replica was Damaged and may still be: its current state, such as Unreachable, does not tell.',
+      'True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it is still damaged.',
     )
     .optional(),
   message: message().describe('What is wrong with the replica, in one sentence.').optional(),
@@ -127,7 +129,7 @@ const baselineSchema = z.object({
     .optional(),
   conflict: atomicList(
     z.object({
-      term: decimal().describe('The first term of this history after highestCommitLsn.'),
+      term: decimal().describe('The first term in which this history wrote WAL after highestCommitLsn.'),
       lsn: lsn().describe("The end of this history's commits when the conflict was found."),
     }),
     2,
@@ -145,8 +147,8 @@ const baselineSchema = z.object({
     .optional(),
   oldHorizonLsn: lsn()
     .describe(
-      "After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts it again once " +
-        'new WAL has taken it past this LSN, and then sets this field to 0/0.',
+      "After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts " +
+        'peer_horizon_lsn again once new WAL has raised it above this LSN, and then sets this field to 0/0.',
     )
     .optional(),
   shardsAgreeLsn: lsn()
@@ -237,8 +239,8 @@ const replacementSchema = z.object({
   safekeepers: memberIds().describe('Members that were replaced, or are being replaced.'),
   hasMoved: flag().describe('Whether the new members have received the timeline.'),
   computeHasList: flag().describe(
-    'Whether the compute has the new list of safekeepers: it was seen on the new members, or the storage controller ' +
-      "has told it. While false, the compute's neon.safekeepers still has to be changed.",
+    'True if the compute has the new list of safekeepers: it was seen connected to the new members, or the storage controller ' +
+      "has sent it the list. While false, the compute's neon.safekeepers still has to be changed.",
   ),
   neonSafekeepers: z
     .string()
@@ -312,7 +314,7 @@ export const timelineStatusSchema = z
     hadOutdatedVoters: flag()
       .describe(
         'True if a compute could have started on outdated replicas since the timeline last had a quorum. A rescue then lets a ' +
-          'running compute continue only if the operator has seen its term.',
+          "running compute continue only if the operator has seen that compute's term before.",
       )
       .optional(),
     advice: z
@@ -340,8 +342,8 @@ export const timelineStatusSchema = z
       .string()
       .max(64)
       .describe(
-        'The kind of step that status.message recommends, as one CamelCase word. Absent if the step already follows ' +
-          "from the reason of the timeline's state.",
+        'The kind of step that status.message recommends, as one CamelCase word. Absent if the reason in status.state ' +
+          'is enough to tell which step is needed.',
       )
       .optional(),
     baseline: baselineSchema
@@ -390,8 +392,8 @@ export const timelineStatusSchema = z
           .string()
           .max(PACKED_BRANCHES_LENGTH_MAX)
           .describe(
-            'What the operator knows about branches that begin in WAL that was given up, in the same encoding as in its ' +
-              'ConfigMaps (the ledger).',
+            'What the operator knows about branches whose branch point lies in WAL that was given up. The encoding is the same ' +
+              "as in the ledger (the operator's ConfigMaps).",
           )
           .optional(),
       })

@@ -1,7 +1,7 @@
 import { shellWord } from '../base/text.ts';
 import type { TenantTimelineId } from './ids.ts';
 
-// Every command that the product advises is written here.
+// Every command that a status or a message recommends to a person is composed in this file.
 
 /** What a person should do. */
 export interface Advice {
@@ -29,8 +29,8 @@ export type Action = Verb | KubectlAction | OtherAction;
 
 type Verb =
   /**
-   * Restarts a safekeeper's pod. Advise this only if `blockersOf` finds no reason against the restart. `safekeeper` is an
-   * id, or the name of a pod.
+   * Restarts a safekeeper's pod. Recommend this command only if `blockersOf` finds no reason against the restart. `safekeeper` is an id, or
+   * the name of a pod.
    */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
   /** Restarts all safekeepers at once. Advise this only if `planRestartOfAll` allows that restart. */

@@ -37,9 +37,9 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * The pageserver's latest commit time in the WAL before the replica's last commit. It shows whether the pageserver got `timeUs` from an
-   * earlier record than that commit (see `compareMarks`). Set only if `timeUs` comes from the pageserver, and is later than the time of the
-   * replica's last commit.
+   * The pageserver's latest commit time in the WAL before the replica's last commit. If `earlierUs` equals `timeUs`, the commit with that
+   * time comes before the replica's last commit in the WAL, so its later time does not prove a different history (see `compareMarks`). Set
+   * only if `timeUs` comes from the pageserver, and is later than the time of the replica's last commit.
    */
   readonly earlierUs?: bigint | undefined;
 }
@@ -95,8 +95,9 @@ export interface SharedCommit {
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
   /**
-   * The result of the search for a join. The search is made only if the replica has the pageserver's last commit, and the pageserver's
-   * earlier WAL may still be from another history.
+   * The result of checking whether the pageserver has joined two histories, that is, has read one history up to some LSN and another after
+   * it. The check is made only if the replica has the pageserver's last commit, and the pageserver's earlier WAL may still be from another
+   * history.
    */
   readonly join?: Join | undefined;
 }

@@ -46,9 +46,9 @@ export function quorumSize(memberCount: number): number {
 }
 
 /**
- * The *witness bound*: how many witnesses a recovery must read, such as 2 of 3, or 3 of 5. Every majority includes at least one of that
- * many witnesses. So every acknowledged WAL record is on a witness, and every elected compute had the vote of a witness ("The witness
- * bound" in docs/internals/recovery.md).
+ * The *witness bound*: how many witnesses a recovery must read, such as 2 of 3, or 3 of 5. With that many witnesses, every possible
+ * majority of the members includes at least one witness. So every acknowledged WAL record is on a witness, and every elected compute had
+ * the vote of a witness ("The witness bound" in docs/internals/recovery.md).
  */
 export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;

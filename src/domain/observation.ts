@@ -64,16 +64,16 @@ export type Answer =
       /** Set if the response came from `restore`, because the safekeeper has not started yet. */
       readonly isRestoring?: true;
       /**
-       * Set if the safekeeper had the replica, and since then its container has restarted but its pod has not. Kubernetes runs no init
-       * containers when only a container restarts, so `restore` has not checked the disk.
+       * Set if the safekeeper's container has restarted within the same pod since the safekeeper last had the replica. Kubernetes runs no
+       * init containers when only a container restarts, so `restore` has not checked the disk.
        */
       readonly hasSkippedRestore?: true;
       /** Set if the safekeeper's actual response was "deleted". It counts as "not found", because a rescue has excluded the safekeeper. */
       readonly isExcluded?: true;
     }
   /**
-   * The safekeeper responds "not found", but its disk has a directory of the timeline that it could not load. The
-   * operator knows that because the directory has made a pull fail.
+   * The safekeeper responds "not found", but its disk has a directory of the timeline that it could not load. The operator knows of the
+   * directory because a pull to this safekeeper has failed on it.
    */
   | { readonly kind: 'NotLoaded' }
   | { readonly kind: 'Deleted' }
@@ -96,8 +96,8 @@ export interface Reading {
   readonly finishedMs: number;
   readonly answer: Answer;
   /**
-   * The status from the first read, if the replica was read twice in this round. Use it to judge whether a peer lags, because the
-   * second read is newer than the peers' reads.
+   * The status from the first read, if the replica was read twice in this round. Use this status to judge whether a peer lags behind this
+   * replica. The second read happened after the peers were read, so a peer could seem to lag merely because it was read earlier.
    */
   readonly firstStatus?: ReplicaStatus | undefined;
 }

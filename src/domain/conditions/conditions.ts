@@ -142,7 +142,7 @@ export function pauseEventOf(paused: string | undefined, wasPaused: boolean): Ou
   return wasPaused ? { type: 'Normal', reason: 'Resumed', message: REASONS.Resumed } : undefined;
 }
 
-/** The most relevant reason: that of Stalled if it is True, otherwise that of Reconciling if it is True, otherwise that of Ready. */
+/** The reason of the most important condition. That is Stalled if it is True, otherwise Reconciling if it is True, and otherwise Ready. */
 export function leadingReason(
   conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[] = [],
 ): string | undefined {
@@ -169,7 +169,10 @@ export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'member
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
 }
 
-/** The value of the column REDUNDANCY when the replicas were not read: the earlier value, or `?/3` if a problem prevents reading them. */
+/**
+ * The value of the column REDUNDANCY when the replicas were not read. The earlier value is kept. But if a problem prevents reading the
+ * replicas, their number is shown as unknown, as in `?/3`.
+ */
 export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;
 }
@@ -192,7 +195,8 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
         reconciling: 'TimelineDeleted',
         stalled: undefined,
         event: undefined,
-        message: 'The timeline was deleted; this object is removed when all its safekeepers have confirmed that.',
+        message:
+          'The timeline was deleted; this object is removed once all its safekeepers have confirmed the deletion.',
       };
     case 'Retired':
       return {

@@ -100,11 +100,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Retired: {
     todo: 'Start no compute on this timeline.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object the operator forgets that the timeline is retired, unless the timeline is a branch whose branch point was lost.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object, the operator forgets that the timeline is retired. The only exception is a branch that was retired because the WAL at its branch point was lost.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
-    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send ${DELETE_REPLICA} to that safekeeper.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that the safekeeper and the operator both forget the deletion. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
+    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send ${DELETE_REPLICA} to that safekeeper.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object. The restart makes the safekeeper forget the deletion, and deleting the object makes the operator forget it. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
   },
   BranchInDoubt: {
     todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
@@ -116,15 +116,15 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
-    more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until then the replica may vote with incomplete WAL, so commits can be lost; the message says whether it can vote. To keep computes from creating empty replicas in place of lost ones, make sure that their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
+    more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until the repair, the replica may vote in a compute’s election although it lacks WAL, and that can lose commits. The timeline’s message says whether the replica can vote. To keep computes from creating empty replicas in place of lost ones, make sure that their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches that storage, and replace the bad segment there with a healthy member’s file, or with an earlier version from the bucket.',
+    more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches that storage. Then replace the bad segment in the bucket, either with a healthy member’s file or with an earlier version that the bucket has kept.',
   },
   ReplicaCorrupt: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. If the replica is not loaded only because a request to copy it was interrupted, the safekeeper loads it at its next start.',
+    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. The safekeeper may also have skipped an intact replica, because a request to copy that replica was interrupted. The safekeeper then loads the replica at its next start.',
   },
   GenerationConflict: {
     todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
@@ -156,12 +156,12 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'A wrong list may lose commits, so the operator does not guess.',
   },
   TimelineNotFound: {
-    todo: prose`Compare ${code('spec.tenantId')} and ${code('spec.timelineId')} with what was meant.`,
+    todo: prose`Compare ${code('spec.tenantId')} and ${code('spec.timelineId')} with the ids of the timeline that you meant.`,
     more: 'The ids cannot be changed. If one is wrong, delete the object and create it again.',
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave it out of ${code('spec.members')} only if the compute already uses the safekeepers that you name there. Otherwise the omitted safekeeper could have commits that the named ones lack.`,
+    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave that safekeeper out of ${code('spec.members')} only if the compute already uses the safekeepers that you list in that field. Otherwise the omitted safekeeper could have commits that the named ones lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
@@ -172,8 +172,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`The token needs the scope ${code('safekeeperdata')}.`,
   },
   StormBrake: {
-    todo: 'Before anything is copied, find out why several disks were lost at once: a wrong volume, a restored backup, a network that hides safekeepers.',
-    more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, raise ${code('spec.recovery.maxLost')}, which lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead, which the brake does not hold back.`,
+    todo: 'Before anything is copied, find out why several disks were lost at once: a wrong volume, a restored backup, a network that cuts safekeepers off.',
+    more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, raise ${code('spec.recovery.maxLost')}, which lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead. The storm brake does not hold back a rescue.`,
   },
   DefinitionsOutdated: {
     todo: prose`Apply the CRDs (${code('crds/')}) of the same release as the operator.`,
@@ -213,7 +213,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   PageserverStuck: {
     todo: 'Read the log of the pageserver.',
-    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If it cannot decode the safekeepers’ WAL, their volumes may have been rolled back unnoticed: the pageserver then has the only copy of the commits that the rollback removed, and the safekeepers have the only copy of the commits made since. Keep the data of both, and do not restart the pageserver.',
+    more: 'If the pageserver does not reach the broker or the safekeepers, fix that. If the pageserver cannot decode the WAL, the safekeepers’ volumes may have been rolled back unnoticed. The pageserver then has the only copy of the commits that the rollback removed, and the safekeepers have the only copy of the commits made since the rollback. Keep the data of both the pageserver and the safekeepers, and do not restart the pageserver.',
   },
   ObjectsRefused: {
     todo: 'The message says why the API server refuses. Depending on that cause, raise the quota, exempt SafekeeperTimelines from the admission policy, or give the operator permission to create SafekeeperTimelines.',

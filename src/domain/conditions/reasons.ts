@@ -21,7 +21,7 @@ export const REASONS = {
   WaitingForCompute:
     "Recovery has to restart the connected compute's walproposer, and waits until that restart is allowed.",
   ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
-  ReplicaDetached: 'A compute does not stream to a member, or that member has not caught up.',
+  ReplicaDetached: 'A member gets no WAL from the compute, or has not caught up with the compute.',
   Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
   Restarting: "The operator or a drain has stopped one safekeeper's pod, at a time when no timeline depended on it.",
   Queued: 'Recovery waits until other copies have finished.',
@@ -42,7 +42,7 @@ export const REASONS = {
   AllReplicasLost: 'No member has the timeline.',
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   Retired: 'The timeline cannot go on under its id, and was given up. It does not block maintenance.',
-  BranchInDoubt: 'The timeline may branch off WAL that was given up. Its replicas are healed as usual.',
+  BranchInDoubt: 'This timeline is a branch that may begin in WAL that was given up. Its replicas are healed as usual.',
   PageserverHasLastCopy:
     'Some committed WAL exists only in the pageserver’s memory, so a restart of the pageserver would lose it.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it once had.',
@@ -73,7 +73,7 @@ export const REASONS = {
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
   PageserverSilent: 'A pageserver gives no usable response, so replicas are not compared with its position.',
   PageserverStuck:
-    'A pageserver has not read newly committed WAL for minutes. The replicas may have another history of WAL than the pageserver.',
+    'A pageserver has not read newly committed WAL for minutes. The replicas and the pageserver may have different histories of WAL.',
   TermAheadOfClock:
     "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until the clock catches up, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
@@ -89,7 +89,10 @@ export const REASONS = {
 
 export type Reason = keyof typeof REASONS;
 
-/** What a person can do about a timeline's problem. It is given if the status reason alone does not determine the advice. */
+/**
+ * What a person can do about a timeline's problem. A remedy is set only if the reason in the timeline's status is not enough to tell what
+ * to do.
+ */
 export type Remedy =
   | 'BringBack'
   | 'CorrectMembers'

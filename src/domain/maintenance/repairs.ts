@@ -51,9 +51,9 @@ export function findRepairs(
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
-  // Repairs can deadlock. For example, safekeeper 1 has a bad replica of timeline A, and safekeeper 2 of timeline B. Then B needs
-  // safekeeper 1 for its quorum, and A needs safekeeper 2, so neither safekeeper could ever be restarted. To break the deadlock, one
-  // restart is allowed although it pauses commits.
+  // Repairs can deadlock. For example, safekeeper 1 has a bad replica of timeline A, and safekeeper 2 has a bad replica of timeline B. Then
+  // B needs safekeeper 1 for its quorum, and A needs safekeeper 2, so neither safekeeper could ever be restarted. To break the deadlock,
+  // one restart is allowed although it pauses commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
@@ -167,7 +167,10 @@ function isBeingCopied({ verdict }: JudgedTimeline): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'Pulling' || reason === 'Verifying') === true;
 }
 
-/** Whether a compute needs this safekeeper's seed to commit. Seeds count as a quorum only once the rescue has ended. */
+/**
+ * Whether a compute needs this safekeeper's seed to commit, during a rescue. This needs a check of its own, because the timeline is
+ * reported as having no quorum until the rescue has ended, even if a compute already commits on the seeds.
+ */
 function hasNeededSeed({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   if (verdict?.rescue !== 'Resuming') return false;
   const { having, sets } = verdict;
@@ -206,9 +209,9 @@ export function isRepairBlocked(
 }
 
 /**
- * Whether a single safekeeper could be stopped without a risk, if a person first stops the computes of all timelines that lack a replica.
- * Without a compute there is no election, so a hollow replica cannot vote. The result is false while any timeline has lost its quorum,
- * because that timeline's compute may have the last copy of commits.
+ * Whether one safekeeper could be stopped without a risk, provided that a person first stops the computes of all timelines that lack a
+ * replica. Without a compute there is no election, so a hollow replica cannot vote. The result is false while any timeline has lost its
+ * quorum. That timeline's compute must not be stopped, because it may have the last copy of commits.
  */
 export function isSafeWithoutComputes(
   records: readonly JudgedTimeline[],
@@ -222,8 +225,8 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. This repair is allowed even while the storm brake is on, because it is then always
- * urgent. Under the brake, a timeline reports `ReplicaSealed` only if a single replica is left and a running compute waits to commit.
+ * Whether the repair would replace a sealed replica. Such a repair is allowed even while the storm brake is on. The reason is that, with
+ * the brake on, a timeline reports `ReplicaSealed` only in an urgent case: a single replica is left, and a running compute waits to commit.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;

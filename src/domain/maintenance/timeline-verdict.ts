@@ -41,10 +41,10 @@ export interface TimelineVerdict {
   readonly needsAttention: boolean;
   /** Witnesses that the compute does not stream to, or that have not caught up. */
   readonly detached?: Ids | undefined;
-  /** The member whose restart would repair its replica. */
+  /** The member whose replica would be repaired by a restart of its pod. */
   readonly repair?: SafekeeperId | undefined;
   /**
-   * The member whose replica `restore` should replace at its next start. It is set even while too few witnesses
+   * The member whose replica `restore` should replace at its next start. Unlike `repair`, this field is set even while too few witnesses
    * respond.
    */
   readonly bad?: SafekeeperId | undefined;
@@ -120,8 +120,9 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   if (record.isStale || verdict === undefined) return true;
   const { sets, memberCount, serving, having, unanswered, sealed = [] } = verdict;
   const sound = soundMembers(verdict).filter(isUp);
-  // A safekeeper with a sealed replica, or with none, adds nothing to the quorum, so the timeline can do without it.
-  // That holds whoever the members are. But during a change of members, the safekeeper may be getting its replica right now.
+  // A safekeeper with a sealed replica, or with no replica, adds nothing to the quorum, so the timeline can do without it. That is true
+  // even if the members are unknown. The exception is a safekeeper without a replica during a change of members, because it may be
+  // receiving its replica right now.
   const hasNone = sets.length === 0 ? !having.includes(id) : sets.length === 1 && !serving.includes(id);
   if (sealed.includes(id) || (hasNone && !unanswered.includes(id))) return false;
   if (sound.length >= memberCount) return false;

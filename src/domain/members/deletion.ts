@@ -38,8 +38,8 @@ export function planDeletion(
   const deleters = deletersOf(deletedOn, members, replicas);
   if (deleters.length === 0) return undefined;
   const left = replicas.flatMap(({ id, status }) => (status === undefined ? [] : [id]));
-  // If the members are unknown, a majority must say "deleted". If only a minority does, those may just be safekeepers
-  // from which the timeline has moved away.
+  // If the members are unknown, a majority of the safekeepers that have had the timeline must respond "deleted". A minority is not enough,
+  // because a safekeeper also responds "deleted" when the timeline has merely moved away from it.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';

@@ -87,11 +87,13 @@ function contradiction(
 }
 
 /**
- * Derives the members from a compute's connections. A compute connects to all members, and creates the timeline again on any member that
- * has lost it. So if three safekeepers have a compute, and every other safekeeper responds "not found", those three are the members.
+ * Derives the members from a compute's connections. A running compute connects to all members, and creates the timeline again on any member
+ * that has lost it, so no member responds "not found". Therefore, if three safekeepers have a compute, and every other safekeeper responds
+ * "not found", those three are the members.
  *
- * The connections of a compute whose machine has died look the same, but that compute creates nothing. So nothing is derived if enough
- * safekeepers have had the timeline for it to have five members.
+ * That reasoning fails if the compute's machine has died. The safekeepers then still list the compute's connections, but the compute
+ * creates no replica. The timeline could then have five members, two of which have lost their replicas. So the result is undefined if five
+ * or more safekeepers are known to have had the timeline.
  */
 function fromCompute(
   observation: Observation,
@@ -121,8 +123,8 @@ function fromMemory(
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
   const members = plainMembers(lastWhole);
-  // If only one or two members were seen, there may really be three. The third safekeeper may have lost its replica first, and been added
-  // to the SafekeeperCluster only later.
+  // If only one or two members were seen, there may really be three. The third member may have lost its replica before it was added to the
+  // SafekeeperCluster, so that the operator never saw it with the timeline.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
@@ -151,8 +153,8 @@ function fromCluster(
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
-      // Look for a member that has been removed from the cluster. Computes may still use it, even if another safekeeper
-      // got a copy of the timeline, by hand or from `restore`.
+      // Look for a member that has been removed from the SafekeeperCluster. Computes may still use that member. A copy of the timeline on
+      // another safekeeper, made by hand or by `restore`, does not prove that the computes have switched to that other safekeeper.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
         const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If neon.safekeepers now names ${formatIds(cluster)}, start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;

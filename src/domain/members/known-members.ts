@@ -16,9 +16,9 @@ export interface Listing {
 }
 
 /**
- * The members of a timeline without a membership configuration, derived from which safekeepers list the timeline; undefined if there is any
- * doubt. `memberSets` are the sets of members that the operator has seen. `everybody` names all safekeepers of the cluster, and is
- * undefined unless all have responded.
+ * Derives the members of a timeline that has no membership configuration from the safekeepers' lists of timelines. Returns undefined if
+ * there is any doubt. `memberSets` are the sets of members that the operator has seen. `everybody` names all safekeepers of the cluster,
+ * and is undefined unless all have responded.
  */
 export function knownMembers(
   { listedBy, isReported, hasGeneration, isInStep }: Listing,
@@ -31,7 +31,7 @@ export function knownMembers(
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
   // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. Conclude that only if the
-  // three have the same WAL or all have a compute. Otherwise one of the three may be a former member, whose replica was left over from a
-  // manual move, and the fourth may be a member that has lost acknowledged WAL.
+  // three have the same WAL or all have a compute. Without that evidence, one of the three may be a former member, whose replica was left
+  // over from a manual move. The fourth safekeeper may then be the real third member, and have lost acknowledged WAL.
   return everybody?.length === 4 && listedBy.length === 3 && isReported && isInStep === true ? listedBy : undefined;
 }

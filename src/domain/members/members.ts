@@ -64,8 +64,8 @@ export interface Members {
    */
   readonly former?: readonly SafekeeperId[];
   /**
-   * The successors of members that `spec.replace` names, but that still run. Such a successor is a member whenever its predecessor does not
-   * respond.
+   * The successors of those members that are named in `spec.replace`, but still run. Such a successor counts as a member whenever the
+   * safekeeper that it replaces does not respond.
    */
   readonly successors?: readonly SafekeeperId[];
 }

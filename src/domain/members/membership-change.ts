@@ -55,9 +55,9 @@ export function outdatedMembers(
  * does that only in the mode `Automatic`. A configuration is valid even if only one member has it, because the storage controller stores
  * each configuration before it tells any safekeeper.
  *
- * Sending it matters in two cases. First, the members that received a final configuration may lose their disks, and then no commit
- * succeeds until the remaining members have it. Second, the storage controller continues an interrupted migration only when all members
- * have the joint configuration.
+ * Sending the configuration matters in two cases. First, the members that received a final configuration may lose their disks. No commit
+ * then succeeds until the remaining members have that configuration too. Second, the storage controller continues an interrupted migration
+ * only when all members have the joint configuration.
  */
 export function dueDelivery(
   input: PlanInput,

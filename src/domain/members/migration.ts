@@ -8,16 +8,17 @@ import type { Replacements } from './replacement.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * The most migrations that run at once. If a member is dead, the storage controller needs 8 to 15 s for each migration, mostly to wait. But
- * when many migrations begin together, the controller's database refuses some of them.
+ * The most migrations that run at once. Running several at once saves time: if a member is dead, each migration takes 8 to 15 s, which the
+ * storage controller spends mostly waiting. The number is limited because the controller's database refuses some migrations when many begin
+ * together.
  */
 export const MIGRATIONS_MAX = 8;
 
 /** A change of a timeline's safekeepers that the storage controller has to carry out. */
 export interface Migration {
   /**
-   * `Abort` undoes a change that was begun to replace a safekeeper. That works only until the storage controller has
-   * committed the change.
+   * `Abort` undoes a change that was begun to replace a safekeeper. That works only until the storage controller has stored the final
+   * configuration.
    */
   readonly kind: 'Migrate' | 'Abort';
   /** The safekeeper that leaves the timeline. */
@@ -28,8 +29,8 @@ export interface Migration {
    */
   readonly target: readonly SafekeeperId[];
   /**
-   * New members that may have lost the timeline since the change began. Only a recovery may restore their replicas. The
-   * storage controller would copy the timeline without a fence, although they may have acknowledged WAL and voted.
+   * New members that may have lost the timeline since the change began. Only a recovery may restore their replicas. The storage controller
+   * would copy the timeline without a fence, which is unsafe because these members may already have acknowledged WAL and voted.
    */
   readonly empty: readonly SafekeeperId[];
   /**
@@ -97,8 +98,9 @@ export function planMigration(input: MigrationInput): Migration | undefined {
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
-    // The spec no longer asks for this migration, so abort it if the operator began it. If the storage controller has already committed the
-    // migration without telling any safekeeper, the request to abort makes the controller finish it instead.
+    // The spec no longer asks for this migration, so abort it if the operator began it. The storage controller may already have stored the
+    // migration's final configuration, without telling any safekeeper. In that case the request to abort makes the controller finish the
+    // migration instead.
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));

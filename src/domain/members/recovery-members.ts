@@ -40,8 +40,8 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The members according to the storage controller, for a rescue that creates all replicas anew. This list is needed if no replica has the
- * controller's membership configuration, because both the old disks and the operator may then know only the members from before a
+ * The members according to the storage controller, for a rescue that creates all replicas anew. This list is needed if the controller has a
+ * newer membership configuration than any replica. The remaining replicas and the operator may then know only the members from before a
  * migration. Undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(

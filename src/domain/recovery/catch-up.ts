@@ -20,7 +20,10 @@ const WAIT_MAX_MS = 15_000;
  */
 const PACE_KNOWN_MS = 2_000;
 
-/** How far a majority of the members is behind the most advanced witness. Commits wait until a majority has their WAL. */
+/**
+ * How far a majority of the members is behind the most advanced witness. That lag delays commits, because a commit is confirmed only when a
+ * majority has its WAL.
+ */
 export interface Lag {
   /** A majority has the WAL up to here. */
   readonly reachedLsn: Lsn;

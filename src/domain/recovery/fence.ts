@@ -5,8 +5,8 @@ import { areMajority } from '../membership.ts';
 import type { ProcessStart, ReplicaStatus } from '../observation.ts';
 import { fenceTerm, INITIAL_TERM, type Term } from '../term.ts';
 
-// "The fence" in docs/internals/recovery.md: a compute's walproposer counts the acknowledgements of a lost replica
-// until it is elected again. Raising the witnesses' terms forces that election.
+// A compute's walproposer keeps counting the acknowledgements of a lost replica until the walproposer is elected again. A fence raises the
+// witnesses' terms, which forces that new election ("The fence" in docs/internals/recovery.md).
 
 /** A term to which the witnesses are raised, and the lost replicas whose votes and acknowledgements then stop counting. */
 export interface Fence {
@@ -28,7 +28,8 @@ interface Answered {
 
 /**
  * How long a fence can be reused. Safekeepers forget a deletion after 24 hours, and then respond "not found" for a deleted timeline, just
- * as for a lost replica. The limit is half of that time, so that "not found" cannot come from a timeline that was deleted after the fence.
+ * as for a lost replica. The limit is half of that time. So if the timeline is deleted after the fence, safekeepers still respond "deleted"
+ * for as long as the fence can be reused, and the timeline is not restored by mistake.
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
@@ -92,9 +93,9 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 }
 
 /**
- * The term of a fence is derived from the time of day, so each term corresponds to a time. The operator warns about a term whose
- * time is further in the future than this limit. The limit is far above the usual difference between clocks, and above what
- * repeated fences add to a term.
+ * The term of a fence is derived from the time of day, so each term corresponds to a time. The operator warns about a term whose time is
+ * further in the future than this limit. A term can be slightly in the future for harmless reasons: clocks differ a little, and fences in
+ * quick succession raise the term faster than time passes. The limit is well above both effects.
  */
 const AHEAD_MS_MAX = 10 * 60_000;
 

@@ -4,7 +4,8 @@ import type { ReplicaStatus } from '../observation.ts';
 // A *probe* tests whether a compute is alive. The probe lowers a replica's peer_horizon_lsn (the *horizon*) by more than a segment, and
 // then watches how the horizon is raised again. Two kinds of message raise the horizon (see Neon's safekeeper/src):
 // - Any message of the storage broker, however old. The safekeeper then raises the horizon both in memory and in its control file, under
-//   one lock. It saves the file because the horizon there is more than a segment behind (record_safekeeper_info in timeline.rs).
+//   one lock. It writes the control file at once because the horizon in that file is more than a segment too low, which is why the probe
+//   lowers it that far (record_safekeeper_info in timeline.rs).
 // - A message of the compute that was elected in the replica's term. The safekeeper then raises the horizon only in memory
 //   (handle_append_request in safekeeper.rs).
 // So if the horizon is raised in memory, but still lowered in the control file, the compute must have sent a message.
@@ -39,7 +40,7 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 
 /**
  * Marks a `peer_horizon_lsn` as void, for a value that belongs to a history that was given up. The marked value is a few bytes higher than
- * the old one, and is recognized by its remainder when divided by 8. A lower value would soon be overwritten, because the storage broker
+ * the old one, and is recognized by its remainder when divided by 8. Lowering the value instead would not last, because the storage broker
  * and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
@@ -53,9 +54,9 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 /**
  * The `peer_horizon_lsn` by which a replica is judged: the reported value, corrected for our own changes to it.
  * - If we have marked the value as void, the result is 0.
- * - If we have lowered the value to test whether the compute is alive, the result is the original value minus one byte. The original is
- *   needed to recognize a rolled-back disk, and has to be calculated because a dead compute never raises the value again. Subtracting one
- *   byte makes the result odd, so that `isProbed` stays true.
+ * - If we have lowered the value to test whether the compute is alive, the result is the original value minus one byte. The original value
+ *   is needed to recognize a rolled-back disk. It is calculated from the lowered value, because a dead compute would never raise the value
+ *   again. Subtracting one byte makes the result odd, so that `isProbed` stays true.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;

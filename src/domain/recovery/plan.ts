@@ -43,12 +43,15 @@ export interface PlanInput {
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;
   readonly failed: FailedAttempts | undefined;
-  /** Members whose sealed replica a restart would not replace, for example because `restore` cannot check that the compute is alive. */
+  /**
+   * Members for which a restart is useless, because `restore` would leave their replica sealed. One possible cause is that `restore` cannot
+   * check whether the compute is alive.
+   */
   readonly futileRestarts?: readonly SafekeeperId[];
   /** The last fence, if it is remembered. */
   readonly fence: Fence | undefined;
   /**
-   * The highest term known from other sources than the members, such as a replica in quarantine; 0 when there is none.
+   * The highest term that is known from anywhere but the members' replicas, for example from a replica in quarantine; 0 when there is none.
    */
   readonly knownTerm: Term;
   /**

@@ -62,7 +62,8 @@ export function planWithoutDonor(
       return lost(
         'DeleteObject',
         `Commits that no pageserver had read are missing: a compute continued on replicas that were rolled back or created again (${summary(replicas)}).`,
-        'If you delete this object instead, the current replicas are accepted as they are, unless one of them still has the missing commits.',
+        'If you delete this object instead, the operator accepts the current replicas as they are, ' +
+          'unless one of them still has the missing commits.',
       );
     }
     return lost(

@@ -84,7 +84,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
   // Count only the members that were witnesses in the plan. A hollow replica may look intact here while a compute is still sending it the
-  // missing WAL. The plan recognized such a replica by comparing it with a stored commit position, which this function does not have.
+  // missing WAL. The planning step recognizes such a replica by comparing it with a stored commit position, but this function does not have
+  // that position.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // A copy after `force-donor`, or without a fence, has so few witnesses that a majority could form without any of them. So for these
   // copies every member that responds must have the fence's term. A compute of an older term then cannot write to any of those members.
@@ -113,8 +114,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 
 /**
  * Checks the restored replica, and returns what is wrong with it, or undefined. The replica must have at least the fence's term. It must
- * also have the WAL that the donor had at the last read before the copy. But since that read, a newly elected compute may have truncated
- * the WAL of both the replica and the donor. So the replica also passes if it is as advanced as the donor is now (`donorNow`).
+ * also have the WAL that the donor had at the last read before the copy. However, a compute may have been elected after that read, and may
+ * have truncated the WAL of both the replica and the donor. So the replica also passes if it is as advanced as the donor is now
+ * (`donorNow`).
  */
 export function verifyReplica(
   confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,

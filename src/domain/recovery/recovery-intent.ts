@@ -9,8 +9,8 @@ import type { Evidence, ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * How votes and acknowledgements of a lost replica were invalidated. `ByGrace` only appears in statuses of earlier
- * versions.
+ * How votes and acknowledgements of a lost replica were invalidated. `ByTerms`: by a fence. `ByGrace`: by waiting; this value appears only
+ * in statuses that earlier releases have written.
  */
 export type Fencing = 'ByTerms' | 'ByGrace';
 

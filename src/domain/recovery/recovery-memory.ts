@@ -19,7 +19,7 @@ interface Position extends LogPosition {
    * When the replica first reported `hasMetCompute` (a compute has connected) in its current term. Undefined while it does not report that.
    */
   readonly metSinceMs: number | undefined;
-  /** When a pageserver was first seen to read from the replica, since its WAL has ended at `flushLsn`. */
+  /** When a pageserver was first seen reading from the replica. The time is reset whenever the replica's `flushLsn` changes. */
   readonly readSinceMs: number | undefined;
   /**
    * Since when the operator has been waiting for proof that the compute is alive (see horizon-probe.ts); undefined if no test is running.
@@ -30,8 +30,8 @@ interface Position extends LogPosition {
   /** When the compute was first and last proven to be alive, since the replica's term or commit_lsn last changed. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /**
-   * Since when the replica's WAL has stood still, more than a segment behind the other replicas' commits; undefined if it is not
-   * that far behind.
+   * Since when the replica's WAL has not grown, although it ends more than a segment before the other replicas' commit position. Undefined
+   * if the replica is not that far behind.
    */
   readonly stuckSinceMs: number | undefined;
 }

@@ -74,7 +74,7 @@ export interface Planned {
   readonly donor: SafekeeperId | undefined;
   /** A membership configuration that some members have missed. The operator sends it to them now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
-  /** A known commit that no replica reaches; see `findOwedLsn`. */
+  /** An LSN that is known to have been committed, but that no replica's WAL reaches; see `findOwedLsn`. */
   readonly owedLsn?: Lsn | undefined;
   /** Whether a compute's commits wait for the recovery; see `commitsWait`. */
   readonly commitsWait?: boolean;
@@ -130,8 +130,8 @@ function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): 
 }
 
 /**
- * Switches the baseline to another history of WAL, if Neon has already gone on with that history by itself. The operator cannot undo Neon's
- * switch.
+ * Switches the baseline to another history of WAL, if a compute or the pageserver has already gone on with that history without the
+ * operator. The operator cannot undo that, so it has to adopt the other history.
  */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
   // Keep the baseline as it is while `restore` copies a rescue's survivor. `restore` cannot ask the pageserver, so only the operator can
@@ -140,7 +140,7 @@ function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, 
     return baseline;
   const followed = followConflict(baseline, statuses, ingested);
   // Commits may have been lost before the operator stored its first baseline. Look for such a loss only if the pageserver's position is
-  // known. Once found, the loss blocks the timeline until a rescue, and a rescue needs the pageserver's position.
+  // known. The reason is that only a rescue can unblock the timeline once the loss is found, and a rescue needs that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -155,8 +155,8 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { recorded, evidence, baseline } = input;
   const observation = withoutOldHorizons(baseline, input.observation);
-  // Do not compare with the pageserver during a change of members. That comparison counts a majority of one member
-  // list, and now there are two lists.
+  // Do not compare with the pageserver during a change of members. That comparison looks for a majority within a single list of members,
+  // but during a change there are two lists.
   const ingested = members.sets.length === 1 ? input.ingested : undefined;
   const judge = (records: typeof recorded) => {
     const byPeers = stillHollow(input, judgeReplicas(members.all, observation, records, evidence));

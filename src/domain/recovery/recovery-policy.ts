@@ -1,7 +1,7 @@
 /** When a fence may restart a connected compute's walproposer. */
 export const FENCING_POLICIES = ['Always', 'WhenIdle', 'Never'] as const;
 
-/** Recovery settings of a timeline: its cluster's, with its own overrides. Times are in ms. */
+/** The recovery settings of a timeline: the cluster's settings, except where the timeline overrides them. Times are in ms. */
 export interface RecoveryPolicy {
   readonly mode: 'Automatic' | 'Propose' | 'Disabled';
   readonly gracePeriodMs: number;
@@ -14,7 +14,7 @@ export interface RecoveryPolicy {
   readonly fencing: (typeof FENCING_POLICIES)[number];
 }
 
-/** Failed attempts after which a recovery is reported as stalled. It still continues. */
+/** Failed attempts after which a recovery is reported as stalled. The operator keeps trying all the same. */
 export const ATTEMPTS_BEFORE_STALLED = 5;
 /**
  * The delays between attempts to copy, for a running and for a stopped recipient. They are shorter for a stopped safekeeper, which serves
@@ -36,8 +36,8 @@ export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BAC
 }
 
 /**
- * The delay before a stopped safekeeper plans its copy again; undefined if it should give up. `discardedCount` is the number of its plans
- * that have failed the final check before the copy.
+ * The delay before a stopped safekeeper plans its copy again; undefined if it should give up. `discardedCount` says how many plans were
+ * already discarded because the last check before the copy found them invalid.
  */
 export function replanDelayMs(discardedCount: number): number | undefined {
   return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;

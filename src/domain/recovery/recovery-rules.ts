@@ -99,19 +99,20 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 /**
  * Time in ms until a hollow replica that has caught up counts as a witness again.
  *
- * This is for a replica that the operator calls hollow because the replica was once behind the position that the operator had stored for
- * it. The usual cause is that a disk was lost, and `restore` refilled the disk before the operator noticed the loss.
+ * This applies to a replica that counts as hollow because, at some read, it was behind its own position from an earlier read. The usual
+ * cause is that a disk was lost, and `restore` refilled the disk before the operator noticed the loss.
  *
  * The result is Infinity unless the replica is as good as a new copy, which requires both of these:
  * - There are enough other witnesses for a safe copy.
  * - The replica's WAL and term are at least as advanced as those of the witnesses.
  *
- * If both hold, the result is what remains of a grace period. During that period the safekeeper must report the replica at every read,
- * with the same membership generation.
+ * If both hold, the result is what remains of a grace period. During that period the safekeeper must report the replica at every read, with
+ * the same membership generation.
  *
- * The result is 0 if, in addition, the replica and all witnesses have the term of a fence that was raised after the operator stored the
- * replica's term. That is the case after `restore` has refilled an idle timeline. No wait is needed then, because the fence has cancelled
- * the lost replica's acknowledgements, and no compute has been elected since.
+ * There is one shortcut. The result is 0 if both requirements hold, and the replica and all witnesses have the term of a recent fence.
+ * Recent means that the fence was raised after the operator last stored the replica's term. That is the case after `restore` has refilled
+ * an idle timeline. No wait is needed then, because the fence has cancelled the lost replica's acknowledgements, and no compute has been
+ * elected since.
  */
 export function probationMs(
   input: PlanInput,

@@ -21,8 +21,8 @@ export function whyOutdated(
   { baseline, replicas }: Positions,
   members: readonly SafekeeperId[] | undefined,
 ): string | undefined {
-  // Ignore the baseline if the replica's WAL begins later than the baseline. In that case a rescue or a compute has begun the timeline
-  // again since the roster was written, and the pageserver follows the new history.
+  // Ignore the baseline if the replica's WAL begins later than the baseline. In that case a rescue or a compute has created the timeline
+  // again after the roster was written, and the pageserver reads the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
   // Leave a replica in place if its commits conflict with the baseline, so that the operator sees the conflict. The replica's vote does no
@@ -33,7 +33,8 @@ export function whyOutdated(
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // If one history has replaced another, ignore the member's stored commit position, which belongs to the old history.
+  // Check whether the replica has lost commits that it once had. Skip this check if one history has replaced another, because the member's
+  // stored commit position then belongs to the old history.
   const hasLost =
     baseline.replacedBytes === undefined &&
     own.flushLsn < commitLsn &&
@@ -47,8 +48,8 @@ export function whyOutdated(
 }
 
 /**
- * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted a
- * loss. Two conditions must hold:
+ * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted that commits are lost.
+ * Two conditions must hold:
  * - The sealed replica has more of the baseline's history than the rescue's seed, and more than every peer.
  * - No peer has gone on with another history.
  */

@@ -13,8 +13,8 @@ import type { Observation } from '../observation.ts';
  *
  * There are two exceptions, in which the timeline is restored all the same:
  * - A compute still uses the timeline. The compute would create an empty replica here, and that replica could vote.
- * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. The peers that respond "deleted" may then
- *   have been excluded by a rescue that has begun since.
+ * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. A rescue may have begun since the
+ *   operator said so. The peers that respond "deleted" may then merely have been excluded by that rescue.
  */
 export function isLeftover(
   observation: Observation,

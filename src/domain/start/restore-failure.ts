@@ -29,15 +29,15 @@ const LASTING: ReadonlySet<string> = new Set([
   'OtherFileSystem',
 ]);
 
-/** Whether the cause of the failure may be in the program or its settings, so that a person should hear of it before any other cause. */
+/** Whether the cause of the failure may be in the program or its settings. Such a failure is reported in preference to any other. */
 export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
   return LASTING.has(reason);
 }
 
 /**
  * Whether `restore` would fail in the same way after a restart of the pod, until a person has changed something. For a refused token this
- * is assumed only after the second failure. The first may be due to a rotation of keys: a peer then refuses the token only for a while, and
- * a new pod reads the token's Secret again.
+ * is assumed only after the second failure. The first failure may be due to a rotation of keys. A peer then refuses the token only for a
+ * while, and a restart can help, because the new pod reads the token's Secret again.
  */
 export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSealed'>): boolean {
   return isLasting(failure) && (failure.reason !== 'CredentialsInvalid' || failure.wasSealed === true);

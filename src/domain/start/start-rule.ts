@@ -49,7 +49,9 @@ export function mustSeal(
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     // Do not seal if `spec.recovery.fencing` delays the copy until no compute is connected. That wait can last for hours. Also, the other
     // members' WAL files are checked only after the wait, so it is still unknown whether a good copy exists.
-    // The same holds if all members respond, and `restore` has waited in vain for the storage controller or for a check of their files.
+    //
+    // Do not seal either if all members respond, but `restore` has waited in vain for the storage controller, or for the check of the
+    // members' WAL files. In that case too, it is unknown whether a good copy can replace this replica.
     const isUnchecked = refusal === 'WaitingForWitnesses' && !others.includes('Unreachable');
     return isManaged && canBeReplaced && !isUnchecked && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
@@ -57,11 +59,13 @@ export function mustSeal(
   // timeline again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // With generations, a missing timeline is sealed only if other members may have lost it too. If a compute creates the replica again, the
-  // empty replica lacks the generation. It can then elect a compute only together with a second empty replica.
+  // With generations, a missing timeline is sealed only if other members may have lost it too. Without a seal, a compute may create the
+  // replica again, empty. But that empty replica lacks the membership configuration, so its vote can elect a compute only together with the
+  // vote of a second empty replica.
   // - After a single loss there is no second empty replica, so no seal is needed. A seal would even have a cost: the operator can pull a
   //   missing replica, but has to restart the pod to replace a sealed one.
-  // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator pulls nothing by itself.
+  // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator copies no replica until a person
+  //   decides.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
   // With generations, every replica stores the list of members. So `MembersUnknown` means that no peer has reported a replica, and all
   // replicas may be lost.
@@ -114,9 +118,9 @@ export interface Hearsay {
 }
 
 /**
- * Whether `restore` knows every timeline that belongs on an empty disk. That matters because `restore` cannot seal a timeline of which it
- * does not know. A timeline usually has three members, so two peers have it. If at most one peer is unreachable or empty, at least one of
- * those two peers lists the timeline.
+ * Whether `restore` knows every timeline that belongs on an empty disk. That matters because `restore` can seal only the timelines that it
+ * knows of. A timeline usually has three members: this safekeeper and two peers. If at most one peer is unreachable or empty, at least one
+ * of those two peers lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
   // No peer has any timeline. If the operator knows that timelines exist, keep waiting: it is more likely that the pods have mounted the

@@ -6,7 +6,7 @@ import { historyOf, type Log, relate } from '../history/history.ts';
 
 /**
  * What the peers show about a replica's tail.
- * - `Committed`: a peer has the whole tail as committed WAL, and so lets no compute truncate that WAL.
+ * - `Committed`: a peer has the whole tail and knows that it is committed, so that peer lets no compute truncate this WAL.
  * - `Contradicted`: a peer has different WAL at the tail's LSNs.
  * - `Unconfirmed`: no peer shows either.
  */
