@@ -15,7 +15,7 @@ export interface TimelineSpec {
   readonly id: TenantTimelineId;
   /**
    * If this is undefined, the members are taken from the replicas' membership configuration, or else from the status. Without either, all
-   * safekeepers of the cluster are members, provided that the cluster has at most three.
+   * safekeepers of the cluster are members, provided that the cluster has exactly three.
    */
   readonly members: readonly SafekeeperId[] | undefined;
   readonly recovery: RecoveryOverride;
@@ -45,7 +45,7 @@ export const timelineSpecSchema = z
       .describe(
         'Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this list ' +
           'must agree with it. When absent, the operator uses the first of these that exists: the membership ' +
-          'configuration, the members that it last saw with the timeline, or all safekeepers if the cluster has at most ' +
+          'configuration, the members that it last saw with the timeline, or all safekeepers if the cluster has exactly ' +
           'three.',
       )
       .optional(),

@@ -289,14 +289,14 @@ spec:
                         (timestamp((self.verifyInterval.contains('d') ? int(self.verifyInterval.split('d')[0]) : 0) *
                         86399) - timestamp(0))"
                 pageservers:
-                  description: Neon's pageservers. With them the operator notices replicas that lack WAL which a pageserver has already
-                    read, and can rescue a timeline that has lost all its replicas. Only a rescue changes anything on a
-                    pageserver. When absent, the operator asks no pageserver.
+                  description: Where Neon's pageservers are. The operator needs this field to notice that a replica lacks WAL which a
+                    pageserver has read, and to rescue a timeline that has lost all its replicas. Only a rescue changes
+                    anything on a pageserver. When absent, the operator asks no pageserver.
                   properties:
                     autoRescue:
                       default: false
-                      description: Whether the operator rescues a timeline that has lost its quorum without asking you. It does so only if no
-                        known commit is lost, and if the timeline was idle before the loss or its compute has
+                      description: Whether the operator starts a rescue without asking you when a timeline has lost its quorum. It does so
+                        only if no known commit is lost, and if the timeline was idle before the loss or its compute has
                         reconnected since. A lost volume that turns up after the rescue cannot be used again.
                       type: boolean
                     pods:
@@ -566,9 +566,9 @@ spec:
                       type: integer
                     maxLost:
                       default: 5%
-                      description: "Storm brake: no recovery starts after more than this share of the timelines was lost on several
-                        safekeepers within one grace period, because that looks like a mistake, not like a lost disk. A
-                        single safekeeper may lose everything."
+                      description: "Storm brake: no recovery starts after more than this share of the timelines has lost replicas, on several
+                        safekeepers and within one grace period. That looks like a mistake, not like a lost disk. Losses
+                        on a single safekeeper never turn the brake on, however many they are."
                       maxLength: 128
                       pattern: ^(100|[1-9]?[0-9])%$
                       type: string
@@ -877,9 +877,9 @@ spec:
               x-kubernetes-validations:
                 - message: must have exactly one of safekeepers and discovery
                   rule: has(self.safekeepers) != has(self.discovery)
-                - message: must have discovery for protection, which finds the pods by their labels
+                - message: must have discovery if it has protection, because the pods to protect are found by their labels
                   rule: "!has(self.protection) || has(self.discovery)"
-                - message: must have urls or pods in pageservers, or a storageController that names them
+                - message: must have urls or pods in pageservers, or a storageController that can be asked for the pageservers
                   rule: "!has(self.pageservers) || has(self.pageservers.urls) || has(self.pageservers.pods) ||
                     has(self.storageController)"
             status:
@@ -889,9 +889,9 @@ spec:
               properties:
                 baselines:
                   description: "For timelines without a SafekeeperTimeline: the LSN at which the WAL starts, and the LSN up to which all
-                    members had committed it. A restarted operator uses these to notice a timeline that was lost on all
-                    safekeepers and created again. With many timelines, only a sample is listed. If only the WAL has
-                    grown, the list is updated once an hour."
+                    members knew the WAL to be committed. A restarted operator uses these LSNs to notice a timeline that
+                    was lost on all safekeepers and created again. With many timelines, only a sample is listed. If only
+                    the WAL has grown, the list is updated once an hour."
                   items:
                     maxLength: 128
                     pattern: ^[0-9a-f]{32}/[0-9a-f]{32}( [0-9A-F]{1,8}/[0-9A-F]{1,8}){2}$
@@ -1304,7 +1304,8 @@ spec:
                       minimum: 0
                       type: integer
                     names:
-                      description: The first few missing timelines, as tenant/timeline. Empty if they were lost while no operator ran.
+                      description: The first few missing timelines, as tenant/timeline. Empty if the timelines were lost while no operator
+                        ran.
                       items:
                         maxLength: 128
                         pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
@@ -1816,7 +1817,8 @@ spec:
                             type: string
                           isPlaceUnchecked:
                             description: True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is
-                              free for a new volume. The command that the status advises checks that.
+                              free for a new volume. If you run repair --new-disk, that command looks for a free node
+                              itself.
                             type: boolean
                           newDiskAt:
                             description: When the operator will begin to replace the safekeeper's volume, or when it began. Absent without
@@ -1847,7 +1849,7 @@ spec:
                             minimum: 0
                             type: integer
                           signOfLife:
-                            description: What shows that the safekeeper is still running on that node. Absent while nothing does.
+                            description: The evidence that the safekeeper is still running on its node. Absent while there is no such evidence.
                             maxLength: 2048
                             type: string
                           silentSince:
@@ -1857,7 +1859,8 @@ spec:
                             maxLength: 64
                             type: string
                           since:
-                            description: When the node entered that state, or else when the operator noticed the state.
+                            description: "When the node entered its current state. If Kubernetes does not record that time: when the operator
+                              noticed the state."
                             format: date-time
                             maxLength: 64
                             type: string
@@ -2091,7 +2094,8 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: atomic
                               successors:
-                                description: Members that take the place of a replaced one, and get their first copy from the operator.
+                                description: Members that take the place of a replaced safekeeper. The operator makes their first copy of these
+                                  timelines.
                                 items:
                                   format: int64
                                   maximum: 9007199254740991
@@ -2130,7 +2134,7 @@ spec:
                           maxLength: 2048
                           type: string
                         reason:
-                          description: Why new pods get no restore container, as the reason of an entry in findings.
+                          description: Why new pods get no restore container. The entry in findings with the same reason has the details.
                           maxLength: 64
                           type: string
                         safekeepers:
@@ -2341,7 +2345,7 @@ spec:
                         minimum: 0
                         type: integer
                       waiting:
-                        description: Number of timelines whose compute has not yet been seen using the new list of safekeepers.
+                        description: Number of timelines for which the operator has not yet seen the compute use the new list of safekeepers.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0

@@ -58,8 +58,8 @@ spec:
           description: "The state of one timeline's replicas. Deleting this object does not delete the timeline. These annotations
             control the operator. safekeeper.dev/approve: <proposal id> starts a proposed recovery.
             safekeeper.dev/force-donor: <proposal id> starts one that may lose WAL. safekeeper.dev/reconcile-at: <any
-            new value> has the replicas read again at once. safekeeper.dev/paused-until: <RFC 3339 time> pauses
-            recoveries until that time."
+            new value> makes the operator read the replicas again at once. safekeeper.dev/paused-until: <RFC 3339 time>
+            pauses recoveries until that time."
           properties:
             apiVersion:
               description: Version of the API.
@@ -92,7 +92,7 @@ spec:
                   description: "Ids of the safekeepers that keep this timeline. If the replicas report a membership configuration, this
                     list must agree with it. When absent, the operator uses the first of these that exists: the
                     membership configuration, the members that it last saw with the timeline, or all safekeepers if the
-                    cluster has at most three."
+                    cluster has exactly three."
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -350,7 +350,7 @@ spec:
                             pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                             type: string
                           term:
-                            description: The first term of this history after highestCommitLsn.
+                            description: The first term in which this history wrote WAL after highestCommitLsn.
                             maxLength: 20
                             pattern: ^[0-9]+$
                             type: string
@@ -417,7 +417,8 @@ spec:
                       type: string
                     oldHorizonLsn:
                       description: After a rescue, the safekeepers' peer_horizon_lsn may come from WAL that was given up. The operator trusts
-                        it again once new WAL has taken it past this LSN, and then sets this field to 0/0.
+                        peer_horizon_lsn again once new WAL has raised it above this LSN, and then sets this field to
+                        0/0.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
@@ -634,7 +635,7 @@ spec:
                   type: string
                 hadOutdatedVoters:
                   description: True if a compute could have started on outdated replicas since the timeline last had a quorum. A rescue
-                    then lets a running compute continue only if the operator has seen its term.
+                    then lets a running compute continue only if the operator has seen that compute's term before.
                   type: boolean
                 history:
                   description: The last recoveries, newest first.
@@ -723,8 +724,8 @@ spec:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
                     branches:
-                      description: What the operator knows about branches that begin in WAL that was given up, in the same encoding as in its
-                        ConfigMaps (the ledger).
+                      description: What the operator knows about branches whose branch point lies in WAL that was given up. The encoding is
+                        the same as in the ledger (the operator's ConfigMaps).
                       maxLength: 96048
                       type: string
                     rescue:
@@ -953,16 +954,17 @@ spec:
                   maxLength: 16
                   type: string
                 remedy:
-                  description: The kind of step that status.message recommends, as one CamelCase word. Absent if the step already follows
-                    from the reason of the timeline's state.
+                  description: The kind of step that status.message recommends, as one CamelCase word. Absent if the reason in
+                    status.state is enough to tell which step is needed.
                   maxLength: 64
                   type: string
                 replacement:
                   description: Progress of replacing members, if the cluster's spec.replace or spec.drain names one of them.
                   properties:
                     computeHasList:
-                      description: "Whether the compute has the new list of safekeepers: it was seen on the new members, or the storage
-                        controller has told it. While false, the compute's neon.safekeepers still has to be changed."
+                      description: "True if the compute has the new list of safekeepers: it was seen connected to the new members, or the
+                        storage controller has sent it the list. While false, the compute's neon.safekeepers still has
+                        to be changed."
                       type: boolean
                     hasMoved:
                       description: Whether the new members have received the timeline.
@@ -1065,10 +1067,12 @@ spec:
                         pattern: ^[0-9]+$
                         type: string
                       wasDamaged:
-                        description: "True if the replica was Damaged and may still be: its current state, such as Unreachable, does not tell."
+                        description: True if the replica was Damaged, and its current state, such as Unreachable, does not show whether it is
+                          still damaged.
                         type: boolean
                       wasHollow:
-                        description: "True if the replica was Hollow and may still be: its current state, such as Unreachable, does not tell."
+                        description: True if the replica was Hollow, and its current state, such as Unreachable, does not show whether it is
+                          still hollow.
                         type: boolean
                     required:
                       - safekeeperId
@@ -1125,8 +1129,8 @@ spec:
                       maxLength: 256
                       type: string
                     deletes:
-                      description: Members whose outdated replica the rescue deletes, because their pods have no restore container that could
-                        move it to quarantine/.
+                      description: Members on which the rescue deletes an outdated replica. Their pods have no restore container that could
+                        move the replica to quarantine/ instead.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1144,8 +1148,8 @@ spec:
                       description: Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.
                       type: boolean
                     id:
-                      description: Id of the rescue's plan. It is a hash of the timeline, the origin of the WAL, keepLsn, and everything that
-                        is given up.
+                      description: Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of keepLsn, and of
+                        everything that is given up.
                       maxLength: 64
                       type: string
                     invocation:
@@ -1198,8 +1202,8 @@ spec:
                       description: True if Postgres can start only after the rescue has written one more WAL record at lsn.
                       type: boolean
                     lostBranches:
-                      description: Branches of this timeline that begin after lsn. They are lost, unless remote storage or a running compute
-                        has the WAL up to their branch point.
+                      description: Branches whose branch point lies after the LSN in the field lsn. They are lost, unless remote storage or a
+                        running compute has the WAL up to their branch point.
                       items:
                         maxLength: 128
                         pattern: ^[0-9a-f]{32}$
@@ -1227,8 +1231,9 @@ spec:
                         the rescue looks for later WAL in remote storage. Replaying: the pageserver reads that WAL.
                         Feeding: the pageserver reads the WAL of the safekeeper in source. Seeding: the members get new
                         replicas without WAL. Resuming: a compute that still runs is reconnected. Appending: a WAL
-                        record is written, so that Postgres can start. Done: the rescue has finished. Abandoned: it was
-                        cancelled, or more or less WAL is left than planned. Retired: the timeline was given up."
+                        record is written, so that Postgres can start. Done: the rescue has finished. Abandoned: the
+                        rescue was cancelled, or the WAL that is left turned out to be more, or less, than planned.
+                        Retired: the timeline was given up."
                       enum:
                         - Planned
                         - Uploading
@@ -1267,8 +1272,8 @@ spec:
                         - BranchPointLost
                       type: string
                     refusesUnseenCompute:
-                      description: True in a plan that lets a running compute continue only if the operator has seen its term. Any other
-                        compute may have started on outdated replicas.
+                      description: True in a plan that lets a running compute continue only if the operator has seen that compute's term
+                        before. A compute with any other term may have started on outdated replicas.
                       type: boolean
                     remoteLsn:
                       description: End of the later WAL that remote storage has; 0/0 if it has none. Absent while no safekeeper has been able
@@ -1327,7 +1332,7 @@ spec:
                           maxLength: 64
                           type: string
                         lastSeen:
-                          description: When the operator last read the furthest known commit.
+                          description: When the operator last saw a replica report the latest known commit.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1337,7 +1342,7 @@ spec:
                           maxLength: 64
                           type: string
                         lostUntil:
-                          description: When the operator first read the last of the lost commits.
+                          description: The lost commits were made before this time, at which the operator first saw the last of them.
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1373,8 +1378,8 @@ spec:
                       minimum: 0
                       type: integer
                     walReplacedBytes:
-                      description: "The part of walLostBytes that lies before lsn: there, different WAL has replaced the lost WAL. Absent if
-                        0."
+                      description: How many of the bytes in walLostBytes were lost because different WAL was written at the same LSNs. These
+                        bytes lie before the LSN in the field lsn. Absent if 0.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

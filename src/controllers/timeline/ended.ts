@@ -86,8 +86,8 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // A recovery that was cancelled, or did not get its turn in time (`Overtaken`), does not count as a failure. The timeline keeps the
-    // results of its disk checks, and queues again.
+    // A recovery that was cancelled, or ended before its pull and is simply planned again (`Overtaken`), does not count as a failure. The
+    // timeline keeps the results of its disk checks, and queues again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

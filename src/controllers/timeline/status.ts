@@ -253,7 +253,7 @@ const OUTCOMES = {
   Failed: 'Failed',
 } as const;
 
-/** The entry in `status.history` for a recovery that has ended. Undefined if the recovery did not get its turn in time (`Overtaken`). */
+/** The entry in `status.history` for a recovery that has ended. Undefined if the recovery is simply planned again (`Overtaken`). */
 export function historyEntryOf(task: RecoveryTask, wallTimeMs: number): HistoryEntry | undefined {
   const { intent, donor, result, startedAtMs } = task;
   if (result === undefined || result.kind === 'Overtaken') return undefined;

@@ -62,7 +62,7 @@ const NOTES_ON_ORIGIN = {
   ComputeIgnoresGenerations:
     'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
   PerhapsCopy:
-    'If the replica is not loaded only because a request to copy it was interrupted, the safekeeper loads it at its next start.',
+    'The safekeeper may also have skipped an intact replica, because a request to copy it was interrupted. The safekeeper then loads it at its next start.',
 };
 
 const FINISH = 'Finish or repeat the membership change';
