@@ -1817,8 +1817,7 @@ spec:
                             type: string
                           isPlaceUnchecked:
                             description: True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is
-                              free for a new volume. If you run repair --new-disk, that command looks for a free node
-                              itself.
+                              free for a new volume. The status then asks you to check that yourself.
                             type: boolean
                           newDiskAt:
                             description: When the operator will begin to replace the safekeeper's volume, or when it began. Absent without

@@ -60,7 +60,7 @@ export const outageSchema = z.object({
   isPlaceUnchecked: flag()
     .describe(
       'True if the operator lacks the permission to list nodes and volumes, and so cannot tell whether a node is ' +
-        'free for a new volume. If you run repair --new-disk, that command looks for a free node itself.',
+        'free for a new volume. The status then asks you to check that yourself.',
     )
     .optional(),
   remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])

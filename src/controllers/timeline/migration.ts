@@ -190,7 +190,7 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
       ? `The storage controller aborts the replacement of safekeeper ${leaving}`
       : `The storage controller moves the timeline away from safekeeper ${leaving}, to ${target.join(', ')}`;
   if (absent.length > 0)
-    return `${what} when safekeeper ${absent.join(' and ')} responds. Moving now is unsafe: when that safekeeper returns, the storage controller would delete the replica that is left there. That deletion also removes the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
+    return `${what} when safekeeper ${absent.join(' and ')} responds. If the members changed while that safekeeper is unreachable, the storage controller would later delete the replica there, and with it the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
   if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of the timeline.`;
   const obstacle = migrations.controllerOutage?.problem ?? migrations.objection(key);
   if (obstacle !== undefined) return `${what} when that is possible: ${obstacle}.`;

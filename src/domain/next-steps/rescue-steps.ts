@@ -44,8 +44,9 @@ interface Causes {
   ShardsDiffer: NewBranch;
   HistoriesJoined: NewBranch;
   /**
-   * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue then
-   * writes a new record. If that has failed, `failure` says why. Otherwise the rescue has not tried, because a compute is connected.
+   * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue has to
+   * write a new record, but has not been able to. If `failure` is set, it says why the write failed. If `failure` is absent, the rescue has
+   * not tried, because a compute is connected.
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
   /** The seeds begin after WAL records that change no data, which only the pageserver's memory has. */

@@ -87,7 +87,7 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const other =
     first === undefined
       ? "exempt the operator's budget from that policy"
-      : 'turn that budget off in the chart or operator that creates it';
+      : `turn off PodDisruptionBudget ${first.metadata.name} in the chart or other tool that creates it`;
   return [
     finding(reason, message, [
       { text: `Run the operator with its webhook, or ${other}` },

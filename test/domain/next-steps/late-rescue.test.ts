@@ -35,5 +35,7 @@ test('a restart that does not help leads to what restore has said', () => {
     container: 'restore',
   });
   const failure = { reason: 'DiskFull', message: '3 GiB are missing' };
-  expect(stepOfLateRescue({ ...WAITING, failure }).text).toContain('reports DiskFull: 3 GiB are missing. Remove');
+  expect(stepOfLateRescue({ ...WAITING, failure }).text).toContain(
+    'reports DiskFull: 3 GiB are missing. Correct that problem',
+  );
 });
