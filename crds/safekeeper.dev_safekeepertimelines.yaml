@@ -424,8 +424,8 @@ spec:
                       type: string
                     owedLsn:
                       description: An LSN after highestCommitLsn that the WAL must once have reached, according to the pageserver. The
-                        operator stores it while members are unreachable, and removes it once a replica's WAL reaches
-                        it.
+                        operator stores it while members are unreachable or lack their replica, and removes it once a
+                        replica's WAL reaches it.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string

@@ -142,7 +142,7 @@ const baselineSchema = z.object({
   owedLsn: lsn()
     .describe(
       'An LSN after highestCommitLsn that the WAL must once have reached, according to the pageserver. The operator ' +
-        "stores it while members are unreachable, and removes it once a replica's WAL reaches it.",
+        "stores it while members are unreachable or lack their replica, and removes it once a replica's WAL reaches it.",
     )
     .optional(),
   oldHorizonLsn: lsn()

@@ -69,8 +69,9 @@ export interface Baseline extends History {
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
-   * A committed LSN after `endLsn` that no responding replica reaches, such as the pageserver's position. It is stored while some members
-   * are unreachable, so that their WAL can be compared with it when they return. Cleared once a replica reaches the LSN.
+   * A committed LSN after `endLsn` that no reported replica reaches, such as the pageserver's position. It is stored while some members are
+   * unreachable or have lost their replica, so that their WAL can be compared with it if they return with a replica. Cleared once a replica
+   * reaches the LSN.
    */
   readonly owedLsn?: Lsn | undefined;
   /**

@@ -43,14 +43,14 @@ export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStat
 }
 
 /**
- * While some member does not respond, stores `shownLsn` as the baseline's `owedLsn`. `shownLsn` is known to be committed, but no responding
- * replica reaches it. When the absent member returns, its WAL is compared with the stored LSN. The LSN is not stored as the absent member's
- * own commit position, because that member would then be hollow whenever it lacks the commit. But a single member that lacks a commit may
- * merely lag.
+ * While some member reports no replica, stores `shownLsn` as the baseline's `owedLsn`. `shownLsn` is known to be committed, but no reported
+ * replica reaches it. The member may be unreachable, or it may have lost its disk. If it returns with a replica, even one from an old disk,
+ * that replica's WAL is compared with the stored LSN. The LSN is not stored as the member's own commit position, because the member would
+ * then be hollow whenever it lacks the commit. But a single member that lacks a commit may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
-  const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
-  const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnySilent ? shownLsn : INVALID_LSN);
+  const isAnyUnseen = replicas.some(({ status }) => status === undefined);
+  const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnyUnseen ? shownLsn : INVALID_LSN);
   const owedLsn = !isContested(known) && isBeyondAll(furthest, known, replicas) ? furthest : undefined;
   return owedLsn === known.owedLsn ? known : { ...known, owedLsn };
 }

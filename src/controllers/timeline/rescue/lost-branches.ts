@@ -100,7 +100,7 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * While a member is down, stores in the baseline (`owedLsn`) the highest branch point that lies after the pageserver's position. A branch
+ * While a member reports no replica, stores in the baseline (`owedLsn`) the highest branch point after the pageserver's position. A branch
  * point proves that the WAL once reached that far. The members that are still up may lack that WAL, and could elect a compute that writes
  * other WAL past the branch point. Without `owedLsn`, the loss of the original WAL would then go unnoticed. Nothing is stored during a
  * rescue, because the rescue's plan lists the branches.
