@@ -8,7 +8,7 @@ import {
 } from '../history/baseline.ts';
 import { withJoin } from '../history/joined.ts';
 import { withOldHorizons, withoutOldHorizons } from '../history/old-horizons.ts';
-import { findConflict, followConflict } from '../replicas/conflict.ts';
+import { findConflict, followConflict, withConflictEnds } from '../replicas/conflict.ts';
 import type { Lsn } from '../lsn.ts';
 import { findOwedLsn, withForgottenCommits } from '../replicas/forgotten-commits.ts';
 import { soundEnd } from '../history/history.ts';
@@ -138,7 +138,7 @@ function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, 
   // tell whether Neon has gone on with another history.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
-  const followed = followConflict(baseline, statuses, ingested);
+  const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);
   // Commits may have been lost before the operator stored its first baseline. Look for such a loss only if the pageserver's position is
   // known. The reason is that only a rescue can unblock the timeline once the loss is found, and a rescue needs that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);

@@ -191,6 +191,17 @@ export function hasOverruledCommits(known: Baseline, log: Log): boolean {
 }
 
 /**
+ * Stores where the commits of each conflicting history end, if a compute has made more commits since the conflict was found. Without this,
+ * a rescue's plan would state too small a loss once the replicas with those commits are lost too.
+ */
+export function withConflictEnds(known: Baseline | undefined, logs: readonly ReplicaStatus[]): Baseline | undefined {
+  if (known?.conflict === undefined) return known;
+  const sides = sidesOf(known, logs);
+  const conflict = known.conflict.map((each, at) => ({ ...each, lsn: sides[at]?.endLsn ?? each.lsn }));
+  return known.conflict.every((each, at) => each.lsn === conflict[at]?.lsn) ? known : { ...known, conflict };
+}
+
+/**
  * Resolves a conflict between two histories once the pageserver reads new WAL that only one of them has. Returns the baseline of the
  * history that the pageserver reads. Neon has then made the choice, and a person only has to accept that the other history is lost.
  */
