@@ -13,7 +13,7 @@ import { hasTwoHistories } from '../history/baseline.ts';
 import { isRelay } from '../history/history.ts';
 import type { RescueStep } from './steps.ts';
 import { findCompute, resume } from './take-over.ts';
-import { abandon, enter, retire } from './transitions.ts';
+import { abandon, enter, retire, save } from './transitions.ts';
 
 // Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step is derived only from the current
 // observation and from the state that is stored in the status. So if the operator crashes, its next process can continue the rescue.
@@ -67,12 +67,15 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
 }
 
 /**
- * Abandons a rescue that waits for a member, if `spec.replace` has meanwhile declared that member gone for good. That member never responds
- * again, and a person has to make a new decision to give up its WAL.
+ * Ends the wait for a member that `spec.replace` has meanwhile declared gone for good, and that will therefore never respond. Usually the
+ * rescue is abandoned, because a person has to make a new decision to give up that member's WAL. But once all seeds have been created, the
+ * member has no WAL from before the loss, and the rescue goes on without it. `requireQuorum` checks that the other seeds are a majority.
  */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
-  const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
-  return isInVain === true ? abandon(input, rescue) : step;
+  const gone = step?.kind === 'Wait' && step.on === 'Member' ? input.replaced?.find((id) => id === step.id) : undefined;
+  if (gone === undefined) return step;
+  const isSeeded = rescue.phase === 'Resuming' || rescue.phase === 'Appending';
+  return isSeeded ? save({ ...rescue, absent: [...rescue.absent, gone] }) : abandon(input, rescue);
 }
 
 /**
