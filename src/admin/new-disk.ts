@@ -17,7 +17,7 @@ import {
 import { type DiskStep, planNewDisk, whyIndispensable } from '../protection/nodes/new-disk-plan.ts';
 import { isWrite, takeStep } from '../protection/nodes/new-disk-steps.ts';
 import { homeOf } from '../protection/nodes/placement.ts';
-import { whyCommandDoubts } from '../protection/nodes/next-pod-problem.ts';
+import { whyCommandDoubts, withoutUnreachedPeers } from '../protection/nodes/next-pod-problem.ts';
 import { isUp, nodeOfVolume } from '../protection/pods/nodes.ts';
 import { readView } from '../protection/pods/read-view.ts';
 import { findCluster } from './find.ts';
@@ -30,6 +30,11 @@ export interface NewDiskOptions {
   /** Replaces the disk even if it may have the only copy of some commits. */
   readonly acceptLoss?: boolean;
   readonly yes?: boolean;
+}
+
+interface CommandFacts extends DiskFacts {
+  /** The message of a finding `PeersUnreachable`, if there is one. */
+  readonly unreachedPeer: string | undefined;
 }
 
 /** How long the command waits for the operator to notice that the safekeeper has stopped responding. */
@@ -86,7 +91,7 @@ async function decide(
   session: Session,
   id: number,
   flags: NewDiskOptions,
-): Promise<{ facts: DiskFacts; disk: NewDisk }> {
+): Promise<{ facts: CommandFacts; disk: NewDisk }> {
   const { clock, signal } = session;
   for (const endMs = clock.monotonicMs() + SILENCE_TIMEOUT_MS; ; await clock.sleep(POLL_MS, signal)) {
     const facts = await readFacts(session, await findCluster(session, flags.cluster), id, undefined);
@@ -154,13 +159,13 @@ async function readFacts(
   cluster: SafekeeperCluster,
   id: number,
   disk: NewDisk | undefined,
-): Promise<DiskFacts> {
+): Promise<CommandFacts> {
   const { client, namespace, clock, signal } = session;
   const spec = parseClusterSpec(cluster);
   if (!spec.ok) throw refused(spec.error.message);
   if (spec.value.source.kind !== 'pods')
     throw refused(`cluster ${cluster.metadata.name} has no spec.discovery, so its pods are not known`);
-  const view = await readView(client, cluster, spec.value, signal);
+  const view = withoutUnreachedPeers(await readView(client, cluster, spec.value, signal));
   const [pod] = podsOf(view, id);
   const earlier = earlierDisk(view, id);
   const name = disk?.claim ?? (pod === undefined ? earlier?.claim : claimNameOf(view, pod));
@@ -175,12 +180,13 @@ async function readFacts(
     outage: view.status.protection?.outages?.find(({ safekeeper }) => safekeeper === id),
     decided: disk ?? (claim === undefined && earlier?.claim === name ? earlier : undefined),
     nextPodProblem: whyCommandDoubts(view, surroundings.next),
+    unreachedPeer: cluster.status?.protection?.findings.find(({ reason }) => reason === 'PeersUnreachable')?.message,
     nowMs: clock.wallTimeMs(),
   };
 }
 
-function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
-  const { claim, volume, nodes } = facts;
+function warningsOf(facts: CommandFacts, disk: NewDisk): string[] {
+  const { claim, volume, nodes, unreachedPeer } = facts;
   if (claim === undefined) return [`PVC ${disk.claim} was deleted before, and will be created again, empty.`];
   const home = homeOf(facts);
   const isDown = home !== undefined && !isUp(nodes.find(({ metadata }) => metadata.name === home));
@@ -198,6 +204,11 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
       ? []
       : [
           "The operator has never read this disk. If the disk has a timeline that no other safekeeper has, you lose that timeline's latest commits.",
+        ]),
+    ...(unreachedPeer === undefined
+      ? []
+      : [
+          `${unreachedPeer} If init containers still cannot reach the safekeepers, the new disk is not refilled until you correct that.`,
         ]),
     ...(volume === undefined
       ? []

@@ -1,10 +1,22 @@
-import { doubtAboutNextPod, OF_NEXT_PODS } from '../disruptions/next-pod-rules.ts';
+import { type Doubt, doubtAboutNextPod, type NextPodView, OF_NEXT_PODS } from '../disruptions/next-pod-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
+
+/**
+ * Takes the findings `PeersUnreachable` out of the view, because they only warn a person who orders a new disk. Such a finding is from a
+ * pod's last start, and its cause may be long gone. Only a restart of that pod could show that, but no pod may restart while a safekeeper is
+ * down. So a refusal would last for ever.
+ */
+export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
+  const { findings, status } = view;
+  const counts = ({ reason }: Doubt) => reason !== 'PeersUnreachable';
+  const protection = status.protection && { ...status.protection, findings: status.protection.findings.filter(counts) };
+  return { ...view, findings: findings?.filter(counts), status: { ...status, protection } };
+}
 
 /**
  * Why the new pod might not refill its empty disk. The command `repair --new-disk` calls this function, which relies on the findings in the

@@ -12,7 +12,7 @@ import { isPinned, isReady, type Pod, readinessChangedAtMs } from '../pods/pod.t
 import { awaitedBefore, holdsBackAnother } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
-import { whyCommandDoubts } from './next-pod-problem.ts';
+import { whyCommandDoubts, withoutUnreachedPeers } from './next-pod-problem.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // Chooses the advice for a person whose safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
@@ -76,7 +76,7 @@ function judge(view: Evidence, facts: OutageFacts, others: Others): Verdict {
 
 function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting }: Others): Verdict {
   const need = whyIndispensable(view, facts.outage.safekeeper);
-  const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
+  const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(withoutUnreachedPeers(view), facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
   // Advise waiting if this safekeeper's node may only be rebooting. If giving up this disk could lose commits, also wait for any other
   // safekeeper's node that may be rebooting, because the disk on that node may have those commits too.
