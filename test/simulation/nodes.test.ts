@@ -57,13 +57,13 @@ async function expectHealed(world: World, seconds: number): Promise<void> {
   expect(await world.within(seconds, isDone), world.resources.describe()).toBe(true);
 }
 
-/** `repair 3 --new-disk --yes`, until `killed`. */
+/** `repair 3 --new-disk --yes`, until `killed`. Returns the terminal. */
 async function orderNewDisk(
   world: World,
   killed = new AbortController().signal,
   id = 3,
   acceptLoss = false,
-): Promise<void> {
+): Promise<FakeConsole> {
   const clock = world.time.clock(() => 0);
   const access = fixedAccess({ server: KUBERNETES_URL, namespace: NAMESPACE, headers: {}, tls: { verify: true } });
   const client = new KubeClient(
@@ -73,6 +73,7 @@ async function orderNewDisk(
   );
   const session = { client, namespace: NAMESPACE, console: new FakeConsole(), clock, signal: killed };
   await repair(session, safekeeperId(id), { newDisk: true, acceptLoss, yes: true });
+  return session.console;
 }
 
 /** Waits until the cluster's message names a new disk, and runs that command. */
@@ -151,6 +152,23 @@ test.each([
     await expectHealed(world, 120);
   };
   await onNodes(ON, script, spares);
+});
+
+test('a start that missed a peer holds the operator back, but only warns a person', async () => {
+  await onNodes(ON, async (world, nodes) => {
+    const missed = world.neon.safekeeper(1);
+    Object.assign(missed, { partition: 'Http', noise: { status: 502, text: 'Bad Gateway' } });
+    world.deletePod(world.neon.safekeeper(2));
+    await world.pass(90);
+    Object.assign(missed, { partition: 'None', noise: undefined });
+    await world.pass(60);
+    nodes.fail('node-3', 'Off');
+    await world.pass(4 * DELAY_S);
+    expect([nodes.writes, outageOf(world)?.heldBy]).toEqual([[], expect.stringContaining('PeersUnreachable')]);
+    const { warned } = await orderNewDisk(world);
+    expect(warned.join()).toMatch(/could not reach .* the new disk is not refilled until/);
+    await expectHealed(world, 120);
+  });
 });
 
 test('a pause holds the replacement back, and the next one waits for an hour', async () => {
