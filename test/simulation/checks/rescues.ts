@@ -207,8 +207,11 @@ export class RescueChecks {
       const kept = commonLength(prefixOf(log, memory), left);
       const detail = `${timeline.name} keeps ${kept} of ${left.end}: ${JSON.stringify(rescueOf(world, timeline) ?? plan)}`;
       const assuming = { 'A compute shows itself': isComputeShown };
+      // A rescue may drop a last record without data, which no pageserver uploads.
+      const isLastEmpty =
+        left.end === timeline.emptyRecord?.end && commonLength(left, timeline.emptyRecord) === left.end;
       if (compute?.hasPanicked) yield { kind: 'a rescue makes the compute panic', detail, assuming };
-      else if (kept >= left.end) continue;
+      else if (kept >= left.end - Number(isLastEmpty)) continue;
       else if (isLeftOpenly(world, timeline, plan, left))
         yield { kind: 'a rescue leaves WAL that its plan has named', detail, assuming };
       else yield { kind: 'a rescue keeps less than was left', detail, assuming };
