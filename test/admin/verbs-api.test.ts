@@ -109,7 +109,7 @@ describe('approve', () => {
       decide(world.session(console), { ...again, proposal: { ...again.proposal, id: 'abd' } }, APPROVE),
     ).rejects.toMatchObject({
       reason: 'Refused',
-      message: expect.stringContaining('it is def now'),
+      message: expect.stringContaining('the current proposal is def'),
     });
     expect(await annotationOf('a', annotations.approve)).toBe('abc');
     await world.writeStatus('a', { proposal: null });

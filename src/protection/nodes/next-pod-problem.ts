@@ -14,7 +14,10 @@ import { podsOf } from './facts.ts';
 export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
   const { findings, status } = view;
   const counts = ({ reason }: Doubt) => reason !== 'PeersUnreachable';
-  const protection = status.protection && { ...status.protection, findings: status.protection.findings.filter(counts) };
+  const protection =
+    status.protection === undefined
+      ? undefined
+      : { ...status.protection, findings: status.protection.findings.filter(counts) };
   return { ...view, findings: findings?.filter(counts), status: { ...status, protection } };
 }
 
