@@ -54,7 +54,7 @@ test('10,000 timelines are a row for each trouble, the worst first', () => {
 });
 
 test('timelines without objects are counted', () => {
-  expect(rowsOf(page({ ...lostDisk(14), timelines: [] })).map((row) => row.split(' Counted')[0])).toEqual([
+  expect(rowsOf(page({ ...lostDisk(14), timelines: [] })).map((row) => row.split(' No details')[0])).toEqual([
     '✖ 1 timeline Blocked',
     '▲ 6 timelines Degraded',
     '● 7 timelines Redundant',
