@@ -36,8 +36,10 @@ export class Postgres extends Compute {
       this.timeline.compute = undefined;
       return undefined;
     }
-    if (this.startedAt === undefined && best.end === ingested?.memory && !neon.pageserver!.isStartable(timeline))
-      return this.failToStart(continueIn(term, best));
+    // A relay can end in the middle of a record. The pageserver never gets there, so it gives no base backup.
+    const hasNoBackup =
+      !Number.isInteger(best.end) || (best.end === ingested?.memory && !neon.pageserver!.isStartable(timeline));
+    if (this.startedAt === undefined && hasNoBackup) return this.failToStart(continueIn(term, best));
     this.startedAt ??= best.end;
     // Without WAL on its voters it has only the pageserver's base backup.
     this.author ??= { previous: authorAt(best, best.end) ?? ingested?.authors[best.end] };
