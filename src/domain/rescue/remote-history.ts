@@ -57,11 +57,15 @@ interface Leaving {
  * from a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The result goes into the baseline's
  * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
  * may lie after `endLsn`.
+ *
+ * Such a compute's uploads count from the rescue's first phase on. Only its replicas show them, and those may be lost before the rescue
+ * looks into remote storage.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
-  if (rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;
+  if (rescue?.phase !== 'Uploading' && rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;
   const { unusedRemoteLsn, foreignTerm } = rescue;
-  const unusedLsn = unusedRemoteLsn === undefined ? INVALID_LSN : lsn(unusedRemoteLsn - 1n);
+  const isUnused = unusedRemoteLsn !== undefined && rescue.phase !== 'Uploading';
+  const unusedLsn = isUnused ? lsn(unusedRemoteLsn - 1n) : INVALID_LSN;
   if (rescue.phase === 'Copying') return unusedLsn;
   const uploaders = replicas.filter((each) => hasFilledSegment([each], foreignTerm, rescue.lsn));
   return uploaders.flatMap(({ status }) => status?.commitLsn ?? []).reduce(maxLsn, unusedLsn);

@@ -366,8 +366,9 @@ export class Pageserver {
     if (start > memory || commit < memory + 1 || (isSplit && this.commonBoundaries.get(timeline) !== memory)) return;
     if (isSplit) position.join = { at: memory, authors: [authors[memory], authorAt(log, memory + 1)] };
     const next = authorAt(log, memory + 1) as Partial<Author>;
-    if (next !== authors[memory] && 'previous' in next && next.previous !== authors[memory])
-      this.corrupted.add(timeline);
+    // The other history may have left the shard's own at an earlier position.
+    const isContinued = next.previous === authors[memory] && (isSplit || authorAt(log, memory) !== next);
+    if (next !== authors[memory] && 'previous' in next && !isContinued) this.corrupted.add(timeline);
     position.log = log;
     while (position.memory + 1 <= commit) {
       const author = authorAt(log, ++position.memory);
