@@ -200,9 +200,8 @@ export function learnPositions(
     // not have those commits.
     const isGivenUp = kept !== undefined && hadLsn !== undefined;
     if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(hadLsn, kept.commitLsn) : hadLsn };
-    // For a hollow replica, keep the position from before it became hollow. The next read is compared with the stored position, so a
-    // replica that went back would look healthy if its lower position were stored.
-    if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
+    if (status === undefined) return known;
+    if (state === 'Hollow' && 'term' in known) return positionOfHollow(known, status, baseline);
     const { membership, term, lastLogTerm, flushLsn } = status;
     const commitLsn = keptCommit(baseline, status);
     const owedLsn = state === 'Hollow' && isOwed(known, baseline) ? known.commitLsn : INVALID_LSN;
@@ -215,6 +214,19 @@ export function learnPositions(
     baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, withOwed(positionOf(replica), replica, planned)])),
   };
+}
+
+/**
+ * The position to store for a hollow replica: the one from before it became hollow. The next read is compared with the stored position, so
+ * a replica that went back would look healthy if its lower position were stored.
+ *
+ * The commit position still rises with the commits of a new history. All replicas of that history count as hollow until a person's decision
+ * is carried out, but a compute commits on them meanwhile. `restore` needs the position to notice that such a replica was rolled back.
+ */
+function positionOfHollow(known: RecordedReplica, log: Log, baseline: Baseline | undefined): RecordedReplica {
+  if (baseline?.replacedBytes === undefined || !hasWal(log)) return known;
+  const { kind, sharedLsn } = relate(baseline, log);
+  return kind === 'Other' ? known : { ...known, commitLsn: maxLsn(known.commitLsn ?? INVALID_LSN, sharedLsn) };
 }
 
 /**

@@ -21,7 +21,7 @@ import {
   type PageserverRescue,
   type PageserverRescueIn,
 } from './rescue.ts';
-import { hasWal } from '../history/history.ts';
+import { hasWal, relate } from '../history/history.ts';
 import { hasGoneOn, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter, save } from './transitions.ts';
@@ -48,6 +48,7 @@ const RESUME_MS_MAX = 20_000;
 export function resume(input: RescueInput, rescue: Resuming): RescueStep {
   const news = learnWriter(input, rescue);
   if (news !== undefined) return save({ ...rescue, ...news });
+  if (hasLostNewCommits(input, rescue)) return waitOrAbandon(input, rescue);
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
   if (elected.length > 0) return awaitWal(input, rescue, elected);
@@ -221,6 +222,22 @@ export function requireQuorum(input: RescueInput, rescue: PageserverRescue): Res
     )
   )
     return undefined;
+  return waitOrAbandon(input, rescue);
+}
+
+/**
+ * Whether the operator has seen a compute commit on the seeds, and no member that responds has all of those commits. Nobody has agreed to
+ * give them up.
+ */
+function hasLostNewCommits({ baseline, observation }: RescueInput, rescue: Resuming): boolean {
+  if (baseline?.startLsn !== rescue.lsn || baseline.endLsn <= rescue.lsn) return false;
+  // The history that this rescue gives up may have begun at the same LSN. So check that the baseline has changed since the rescue began.
+  const isNew = baseline.endLsn > rescue.committedLsn || baseline.fingerprint?.digest !== rescue.lastCommits?.digest;
+  return isNew && !answersOf(observation).some(({ status }) => relate(baseline, status).kind === 'Extension');
+}
+
+/** The step if seeds or their WAL are missing: waits for a member that does not respond and may have them, or else abandons the rescue. */
+function waitOrAbandon(input: RescueInput, rescue: PageserverRescue): RescueStep {
   const silent = presentOf(input, rescue).find(isSilent);
   return silent === undefined ? abandon(input, rescue) : { kind: 'Wait', on: 'Member', id: silent.id };
 }

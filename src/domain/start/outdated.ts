@@ -33,12 +33,10 @@ export function whyOutdated(
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // Check whether the replica has lost commits that it once had. Skip this check if one history has replaced another, because the member's
-  // stored commit position then belongs to the old history.
-  const hasLost =
-    baseline.replacedBytes === undefined &&
-    own.flushLsn < commitLsn &&
-    (own.flushLsn < baseline.endLsn || baseline.conflict !== undefined);
+  // Check whether the replica has lost commits that it once had. If one history has replaced another, the member's stored commit position
+  // may still belong to the old history. A replica that lags in the new history then cannot be told from one that was rolled back, so it
+  // must not vote either.
+  const hasLost = own.flushLsn < commitLsn && (own.flushLsn < baseline.endLsn || baseline.conflict !== undefined);
   return (
     findContradiction(withFurtherMembers(baseline, members ?? [...replicas.keys()], [id]), own) ??
     (hasLost

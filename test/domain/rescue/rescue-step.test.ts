@@ -474,3 +474,36 @@ test('an election on a seed is forgotten only if it is older than the rescue, wr
   expect(step(SEALED, 3n)).toMatchObject({ rescue: { phase: 'Resuming' } });
   expect(step(elected, 4n)).toMatchObject({ rescue: { phase: 'Resuming' } });
 });
+
+describe('commits on the seeds', () => {
+  const [seed, committed] = [written(1_000, [3, 1_000]), written(2_000, [3, 1_000], [4, 1_000])];
+  const fingerprint = { fromLsn: 1_500n, lsn: 2_000n, digest: 7n, readAtMs: WALL_MS };
+  const baseline = baselineOf(committed, { replacedBytes: 4_000n, fingerprint });
+  const step = (third: Answer, stored = {}) =>
+    stepAt({ 1: seed, 2: seed, 3: third }, { phase: 'Resuming', term: 4n, ...stored }, { baseline });
+
+  test.each([
+    ['lost', SEALED],
+    ['rolled back to a seed', seed],
+    ['rolled back by a little', written(1_900, [3, 1_000], [4, 1_000])],
+  ])('need a new decision if the replica that had them is %s', (_name, third) => {
+    expect(step(third)).toMatchObject({ rescue: { phase: 'Abandoned' } });
+    expect(step(third, { compute: 'Found' })).toMatchObject({ rescue: { phase: 'Abandoned' } });
+  });
+
+  test('are awaited from a member that does not respond', () => {
+    expect(step(SILENT)).toEqual({ kind: 'Wait', on: 'Member', id: 3n });
+  });
+
+  test('do not stop the next rescue, whose plan has named them', () => {
+    expect(step(seed, { lastCommits: fingerprint })).toMatchObject({ rescue: { phase: 'Done' } });
+  });
+});
+
+test('a member that is replaced is given up without a decision only once all seeds were created', () => {
+  const seed = written(1_000, [3, 1_000]);
+  const step = (phase: string, more = {}) =>
+    stepAt({ 1: seed, 2: seed, 3: SILENT }, { phase, term: 3n, ...more }, { replaced: [3n] });
+  expect(step('Seeding')).toMatchObject({ rescue: { phase: 'Abandoned' } });
+  expect(step('Resuming', { compute: 'Found' })).toMatchObject({ rescue: { phase: 'Resuming', absent: [3n] } });
+});

@@ -59,3 +59,10 @@ test.each([[[id(1), id(2)]], [undefined]])(
     expect(whyOutdated(written(5_000, [3, 100], [4, 500], [5, 900]).status, id(3), positions, members)).toBeDefined();
   },
 );
+
+test('a replica of a history that nobody has accepted yet is outdated if it lacks what it had committed', () => {
+  const replicas = new Map([[id(1), { commitLsn: 900n }]]);
+  const positions = { baseline: { ...baseline, replacedBytes: 0n }, replicas };
+  expect(whyOutdated(upTo(800).status, id(1), positions, undefined)).toContain('had committed WAL up to');
+  expect(whyOutdated(upTo(900).status, id(1), positions, undefined)).toBeUndefined();
+});
