@@ -212,9 +212,11 @@ function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: Re
   );
 }
 
-function whatChanges({ restarts = [], deletes, absent, pageserverLsn }: RescueEntry) {
+function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTerm }: RescueEntry) {
   const pods = restarts.length === 1 ? 'the pod of' : 'the pods of';
   return [
+    foreignTerm !== undefined &&
+      'a compute that has started on outdated replicas cannot go on, and may crash during the rescue: if you need its new rows, save them with pg_dump first',
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     restarts.length > 0 &&

@@ -97,6 +97,11 @@ test('a plan warns that its restarts pause other timelines while a safekeeper is
   expect(told({ absent: [1] })['Changes']).not.toContain('pause');
 });
 
+test('a plan that gives up a compute says to save its rows before the rescue', () => {
+  expect(told({ foreignTerm: '3', survivor: 1 })['Changes']).toMatch(/may crash .* pg_dump first/);
+  expect(told({ survivor: 1 })['Changes']).not.toContain('pg_dump');
+});
+
 test('a plan warns that remote WAL may not continue the replica which is read first', () => {
   expect(told({ source: 1, remoteLsn: '0/200' })['Unknown']).toContain('continues the WAL of the remaining replica');
   for (const other of [{ source: 1 }, { remoteLsn: '0/200' }])
