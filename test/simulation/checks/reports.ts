@@ -136,7 +136,9 @@ export class Reports {
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
       // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
       const isHarmless = (other: number) =>
-        this.isGoneForRescue(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
+        this.isGoneForRescue(other) ||
+        this.staysEmptyDuringRescue(timeline, other) ||
+        votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
       if ((isRepair || isAdvisedRepair) && lacking.every(isHarmless)) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
@@ -146,6 +148,17 @@ export class Reports {
         assuming: this.premisesOf(timeline, lacking),
       };
     }
+  }
+
+  /** With generations no compute creates a replica, so it is as good as sealed. Only a rescue may count on that, beside a lost quorum. */
+  private staysEmptyDuringRescue(timeline: Timeline, id: number): boolean {
+    const { world } = this;
+    return (
+      this.repair?.cause === 'Rescuing' &&
+      rescueOf(world, timeline)?.phase === 'Planned' &&
+      world.setup.generations === 'Everywhere' &&
+      !world.neon.safekeeper(id).disk.has(timeline)
+    );
   }
 
   /** A person has given it up for a rescue, the restart is a rescue's, and it has not been seen to return. */
