@@ -74,7 +74,7 @@ export function start(name: string, [program = '', ...args]: readonly string[], 
 export async function run(name: string, command: readonly string[], env: object = {}): Promise<void> {
   const [code] = await once(start(name, command, env), 'exit');
   const log = readFileSync(join(DIRECTORY, `${name}.log`), 'utf8');
-  if (code !== 0) throw new Error(`${command.join(' ')} ended with ${code}: ${log.slice(-400)}`);
+  if (code !== 0) throw new Error(`${command.join(' ')} ended with ${code}: ${log.slice(-2_000)}`);
 }
 
 export async function kill(child: ChildProcess | undefined): Promise<void> {

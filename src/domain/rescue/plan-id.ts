@@ -13,38 +13,37 @@ const ID_HEX_DIGITS = 12;
  * earlier plan only by keeping more WAL, it keeps the earlier id, so that a person's decision stays valid.
  */
 export function identify(
-  { timeline, members, replicas, decision }: RescueInput,
+  { timeline, members, replicas, decision, baseline }: RescueInput,
   plan: Draft,
   salt: string,
   earlier?: EarlierPlan,
 ) {
   const { survivor, absent, deletes, pageserverLsn, lostBranches } = plan;
   const given = [members.sets.join('|'), members.membership.generation, absent.join('+'), deletes.join('+')];
-  const boundAt = (lsn: Lsn, from = survivor) => [
-    salt,
-    from,
-    ...given,
-    lostBytesOf({ ...plan, lsn }),
-    pageserverLsn === undefined,
-  ];
+  const lostBytes = lostBytesOf(plan);
+  const boundBy = (lost: bigint, from = survivor) => [salt, from, ...given, lost, pageserverLsn === undefined];
   const hash = (parts: readonly unknown[]) =>
     createHash('sha256').update(parts.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS);
-  const idOf = (keepLsn: Lsn, lsn = plan.lsn, from = survivor) =>
-    hash([...boundAt(lsn, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
+  const idOf = (keepLsn: Lsn, lost = lostBytes, from = survivor) =>
+    hash([...boundBy(lost, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
   if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
   // Release 0.1.1 of the operator hashed fewer fields into the id. Still accept a decision for a plan that was stored by that release.
   const isOfRelease =
-    decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
+    decision?.id === earlier.id && earlier.id === hash(boundBy(lostBytes)) && lostBranches.length === 0;
   // While a compute writes, a different replica may be the most advanced at each read. So the id stays the same if the survivor changes to
   // another replica whose last WAL is from the same term.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
   // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
-  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so two cases have to be tried:
-  // - The additional WAL is new commits. As many bytes are lost as before, so count them from `plan.lsn`.
+  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so three cases have to be tried:
+  // - The additional WAL is new commits. As many bytes are lost as before.
   // - The earlier plan counted the additional WAL as lost. To get the earlier number, count the lost bytes from `earlier.keepLsn`.
-  const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
-    equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
+  // - Both: the additional WAL has all that the earlier plan counted as lost, up to the baseline's end, and new commits after that.
+  const lostUpTo = (committedLsn: Lsn) => lostBytesOf({ ...plan, lsn: earlier.keepLsn, committedLsn });
+  const lostBefore = [lostBytes, lostUpTo(plan.committedLsn)];
+  if (baseline !== undefined && plan.committedLsn <= plan.lsn) lostBefore.push(lostUpTo(baseline.endLsn));
+  const hasOnlyGained = lostBefore.some((lost) =>
+    equals.some((from) => earlier.id === idOf(earlier.keepLsn, lost, from)),
   );
   return isOfRelease || hasOnlyGained
     ? { id: earlier.id, keepLsn: earlier.keepLsn }

@@ -279,6 +279,18 @@ test('a decision fits one timeline and the least that it keeps, and lasts while 
   expect(verdicts).toEqual(['Decided', 'Void', 'Void', 'Void']);
 });
 
+test('a decision lasts when the pageserver turns out to have all that was called lost, and more', () => {
+  const { input, plan } = situation(ALL_LOST, { baseline: baselineOf(written(1_100, [3, 100])) });
+  const planAt = (lsn: bigint, committedLsn: bigint, earlier: typeof plan) =>
+    planRescue({ ...input, pageserver: position(lsn), committedLsn } as never, '', earlier);
+  expect(lostBytesOf(plan)).toBe(100n);
+  // From the next read on, the pageserver's position counts as a known commit.
+  const next = planAt(2_000n, 2_000n, planAt(2_000n, 1_100n, plan));
+  expect([next.id, planAt(2_000n, 2_000n, next).id]).toEqual([plan.id, plan.id]);
+  expect(planAt(1_000n, 2_000n, next).id).not.toBe(plan.id);
+  expect(planAt(2_000n, 2_050n, next).id).not.toBe(plan.id);
+});
+
 test('a decision lasts when another replica of the same compute gets ahead', () => {
   const planWith = (second: number, earlier?: ReturnType<typeof planRescue>) =>
     planRescue(situation({ 1: at(2_000), 2: at(second), 3: LOST }).input, '', earlier);
