@@ -84,6 +84,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
   if (neon.liveTimelines.some((each) => !each.isGivenUp && beginsAfterPageserver(world, each))) return;
   if (neon.liveTimelines.some((each) => dependsOnPageserver(world, each))) return;
+  if (neon.liveTimelines.some((each) => needsRecordBesideCompute(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();
   const laggingCount = neon.liveTimelines.filter((each) => lagsAfterLoss(world, each)).length;
@@ -93,6 +94,15 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   else if (!resources.allowsStop && !neon.timelines.some(seemsInUse))
     yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
   else if (resources.status.protection?.outages?.length) yield { kind: 'an outage outlasts its cause', detail };
+}
+
+/** No Postgres can start until the rescue writes a record, and a person has to stop the compute first. `unfinishedRescues` expects that to end. */
+function needsRecordBesideCompute(world: World, timeline: Timeline): boolean {
+  return (
+    isUnderWay(rescueOf(world, timeline)) &&
+    timeline.compute !== undefined &&
+    world.pageserver?.isStartable(timeline) === false
+  );
 }
 
 /** Safekeepers still list the dead compute of a deleted timeline. The check is repeated when its connections have timed out. */
