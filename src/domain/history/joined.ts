@@ -1,3 +1,4 @@
+import { continuityOf } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { type Baseline, baselineFrom } from './baseline.ts';
 import { type Log, relate } from './history.ts';
@@ -26,9 +27,21 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
     ...(baseline === undefined ? [] : storedForksOf(baseline, log)),
     relation?.kind === 'Other' ? relation.sharedLsn : undefined,
     log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn,
+    baseline === undefined || ingested.shortfall === undefined ? undefined : uncheckedTwinOf(baseline, log),
   ];
   const readable = forks.flatMap((lsn) => (lsn === undefined ? [] : maxLsn(lsn, log.timelineStartLsn)));
   return [...new Set(readable)].sort((one, other) => Number(one - other));
+}
+
+/**
+ * Replicas that were rolled back can elect a second compute in the baseline's term, and only the baseline's fingerprint shows that. If the
+ * operator has tried in vain to read that WAL, for example because the safekeeper has removed it, the log may diverge at the term's start.
+ */
+function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
+  if (fingerprint === undefined || fingerprints === undefined) return undefined;
+  return continuityOf(fingerprint, fingerprints) === 'Unknown'
+    ? terms.findLast(({ lsn }) => lsn < fingerprint.lsn)?.lsn
+    : undefined;
 }
 
 /**

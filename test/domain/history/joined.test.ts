@@ -16,6 +16,17 @@ test('a join is looked for only where the pageserver may have had more of anothe
   expect(possibleJoinsOf(known, logOf(900, [1, 100], [2, 300]), at(900n))).toEqual([300n]);
 });
 
+test('a fingerprint that cannot be read after a loss proves nothing, so a join is looked for in its term', () => {
+  const fingerprint = { fromLsn: 400n, lsn: 500n, digest: 7n, readAtMs: 0 };
+  const baseline = baselineOf(written(500, [1, 100], [2, 300]), { fingerprint });
+  const joinsOf = (fingerprints: object[] | undefined, ingested = at(900n, { shortfall: { lsn: 700n } })) =>
+    possibleJoinsOf(baseline, { ...logOf(900, [1, 100], [2, 300]), fingerprints }, ingested);
+  expect(joinsOf([])).toEqual([300n]);
+  expect(joinsOf([fingerprint])).toEqual([]);
+  expect(joinsOf(undefined)).toEqual([]);
+  expect(joinsOf([], at(900n))).toEqual([]);
+});
+
 test('a known join is checked where it is, also after the baseline has switched to the new history', () => {
   const log = logOf(900, [1, 100], [2, 400], [3, 500]);
   const replacedSpan = { fromLsn: 300n, untilLsn: 500n, untilMs: 0 };
