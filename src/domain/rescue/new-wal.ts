@@ -30,8 +30,19 @@ export function followCompute(scene: Scene): RescueStep | undefined {
   if (!mayHaveSeeds(rescue) || elected.length === 0) return undefined;
   const reset = forgetElection(scene, elected);
   if (reset !== undefined) return reset;
+  if (rescue.phase === 'Probing' && elected.every((each) => hasFailedStart(scene, each))) return undefined;
   const excluded = present.find(({ isExcluded }) => isExcluded);
   return plant(scene, excluded) ?? enter(input, rescue, { phase: 'Resuming', isReplayed: hasReplayed(rescue) });
+}
+
+/**
+ * Whether the replica has only the elections of a compute that did not start: the compute is gone, or Postgres cannot start at the
+ * pageserver's position. Nothing was written on such a replica, so the rescue replaces it, and still searches remote storage. That is not
+ * possible in a pod with `restore`, which creates no seed after any election.
+ */
+function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Holder): boolean {
+  const isEmpty = !hasWal(status) && status.termHistory?.every(({ lsn }) => lsn === rescue.lsn) === true;
+  return isEmpty && (status.computes === 0 || !position.isStartable) && !input.managed.includes(id);
 }
 
 /**

@@ -475,6 +475,20 @@ test('an election on a seed is forgotten only if it is older than the rescue, wr
   expect(step(elected, 4n)).toMatchObject({ rescue: { phase: 'Resuming' } });
 });
 
+test('the elections of a compute that did not start keep no rescue from searching remote storage', () => {
+  const step = (more: object, changes: object = {}) => {
+    const elected = changed(written(1_000, [3, 1_000], [4, 1_000]), more);
+    const answers = { 1: elected, 2: elected, 3: elected };
+    return stepAt(answers, { phase: 'Probing', term: 4n }, { managed: [], ...changes });
+  };
+  const connected = { compute: 'Connected', computes: 1 };
+  const unstartable = { pageserver: position(1_000n, { isStartable: false }) };
+  expect(step({})).toMatchObject({ kind: 'Exclude' });
+  expect(step(connected, unstartable)).toMatchObject({ kind: 'Exclude' });
+  expect(step(connected)).toMatchObject({ rescue: { phase: 'Resuming' } });
+  expect(step({ flushLsn: 1_100n }, unstartable)).not.toMatchObject({ kind: 'Exclude' });
+});
+
 describe('commits on the seeds', () => {
   const [seed, committed] = [written(1_000, [3, 1_000]), written(2_000, [3, 1_000], [4, 1_000])];
   const fingerprint = { fromLsn: 1_500n, lsn: 2_000n, digest: 7n, readAtMs: WALL_MS };
