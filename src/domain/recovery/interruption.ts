@@ -3,6 +3,7 @@ import { isElectionUnderWay } from './fence.ts';
 import type { Members } from '../members/members.ts';
 import { type Plan, type PlanInput, wait } from './plan.ts';
 import { chooseFence, interruptedComputes, witnessesOf } from './recovery-intent.ts';
+import { unmovedForMs } from './recovery-memory.ts';
 import { gracePeriodOf, lostForMs, RECHECK_MS } from './recovery-rules.ts';
 import type { Replica, Witness } from '../replicas/replica-state.ts';
 
@@ -56,7 +57,13 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
-  if (nowMs - (memory.electionSinceMs ?? nowMs) >= policy.unknownTimeoutMs) return undefined;
+  // `electionSinceMs` covers all replicas. It is not set if the compute writes only to hollow replicas, although the witnesses then show an
+  // election for ever. In that case the wait counts from the witnesses' last write.
+  const waitedMs =
+    memory.electionSinceMs === undefined
+      ? Math.min(...witnesses.map(({ id }) => unmovedForMs(memory, id, nowMs)))
+      : nowMs - memory.electionSinceMs;
+  if (waitedMs >= policy.unknownTimeoutMs) return undefined;
   return wait(
     'WaitingForCompute',
     nowMs + ELECTION_RECHECK_MS,

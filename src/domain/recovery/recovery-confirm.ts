@@ -7,6 +7,7 @@ import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatu
 import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers, setKey } from '../members/recovery-members.ts';
 import type { Baseline } from '../history/baseline.ts';
+import { relate } from '../history/history.ts';
 import { withoutOldHorizons } from '../history/old-horizons.ts';
 import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
@@ -96,7 +97,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (!enough) return discarded(`too few members with an intact replica reached term ${fence.term}`);
   // The new term begins with the WAL of the most advanced witness, so the donor must be that witness, and not one that
   // lags.
-  const best = possibleDonors(witnesses).filter(isRaised);
+  const best = possibleDonors(witnesses.filter((each) => !isGivenUp(intent, recheck, each))).filter(isRaised);
   if (best.length === 0) return discarded('the term of the most advanced member was not raised');
   // The donor must have been a witness in the plan, because only the disks of those members were checked.
   const donors = best.filter((witness) => planned.includes(witness));
@@ -131,6 +132,15 @@ export function verifyReplica(
     `its log ends at ${formatLsn(replica.flushLsn)} in term ${replica.lastLogTerm}, ` +
     `before ${formatLsn(expected.flushLsn)} in term ${expected.lastLogTerm}`
   );
+}
+
+/**
+ * Whether the replica has a history that a person has given up. Such a replica looks intact here, and may have more WAL than the survivor.
+ * It must have responded when the copy was planned, so that the plan knew of its history.
+ */
+function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
+  const wasHollow = raised.includes(id) && !witnesses.includes(id);
+  return forced && wasHollow && baseline !== undefined && relate(baseline, status).kind === 'Other';
 }
 
 function discarded(message: string): Confirmation {

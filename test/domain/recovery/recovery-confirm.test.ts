@@ -22,6 +22,7 @@ import {
   statusOf,
   UNCLEAR,
 } from '../../support/domain/observations.ts';
+import { baselineOf, changed, written } from '../../support/domain/rescues.ts';
 
 const MEMBERSHIP = configuration(4, [1, 2, 3]);
 const here = (values: StatusValues = {}) => present({ membership: MEMBERSHIP, ...values });
@@ -81,6 +82,20 @@ describe('the final read', () => {
     const raised = five({ term: FENCE_TERM });
     const ahead = { 1: raised, 2: raised, 3: LOST, 4: raised, 5: five({ term: FENCE_TERM, flushLsn: 2_000 }) };
     expect(confirm(intent, readAgain(ahead))).toEqual(discarded(/disk .* was not checked/));
+  });
+
+  test('passes over a longer replica only if a person has given up its history', () => {
+    const fenced = (answer) => changed(answer, { term: FENCE_TERM, membership: MEMBERSHIP });
+    const survivor = written(2_000, [3, 100]);
+    const forced = { ...planned(), forced: true, witnesses: ids(1) };
+    const confirmBeside = (second, intent = forced) =>
+      confirm(intent, readAgain({ 1: fenced(survivor), 2: fenced(second), 3: LOST }), {
+        baseline: baselineOf(survivor),
+      });
+    const other = written(5_000, [4, 1_000]);
+    expect(confirmBeside(other)).toMatchObject({ kind: 'Confirmed', donor: { id: id(1) } });
+    expect(confirmBeside(written(5_000, [3, 100]))).toEqual(discarded(/was not checked/));
+    expect(confirmBeside(other, { ...forced, raised: ids(1) })).toEqual(discarded(/was not checked/));
   });
 
   test('keeps to the planned donor where others have as much', () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import type { Fence } from '../../../src/domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../../src/domain/ids.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
@@ -184,6 +185,19 @@ describe('a connected compute', () => {
       kind: 'Pull',
       intent: { duringElection: true },
     });
+  });
+
+  test('is not waited for any longer if it has written only to a hollow replica', () => {
+    const answers = { 1: present({ compute: 'Connected', term: 4 }), 2: present({ term: 4 }), 3: LOST };
+    const input = planInput(answers, { sinceMs: NOW_MS - GRACE_MS });
+    const planFor = (unknownTimeoutMs: number) =>
+      planRecovery({
+        ...input,
+        memory: { ...input.memory, electionSinceMs: undefined },
+        policy: { ...input.policy, unknownTimeoutMs },
+      }).plan;
+    expect(planFor(GRACE_MS + 1)).toMatchObject(WAITING);
+    expect(planFor(GRACE_MS)).toMatchObject({ kind: 'Pull' });
   });
 
   test('is mentioned in a proposal that restarts it', () => {
