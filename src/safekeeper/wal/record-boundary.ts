@@ -1,34 +1,100 @@
 import { type Lsn, lsn } from '../../domain/lsn.ts';
-import { LONG_PAGE_HEADER_BYTES, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
-import { RECORD_PREVIOUS_OFFSET } from './wal-record.ts';
+import {
+  FIRST_IS_CONTRECORD,
+  LONG_PAGE_HEADER_BYTES,
+  PAGE_ADDRESS_OFFSET,
+  PAGE_INFO_OFFSET,
+  PAGE_REMAINING_OFFSET,
+  SHORT_PAGE_HEADER_BYTES,
+  WAL_PAGE_BYTES,
+} from './wal-page.ts';
+import { RECORD_ALIGNMENT_BYTES, RECORD_HEADER_BYTES, RECORD_PREVIOUS_OFFSET } from './wal-record.ts';
 
-/** Of `xl_prev`, and of the alignment that keeps it within one page. */
-const LINK_BYTES = 8n;
+type ReadByte = (position: Lsn) => Promise<number | undefined>;
+
+const ALIGNMENT = BigInt(RECORD_ALIGNMENT_BYTES);
+const PAGE = BigInt(WAL_PAGE_BYTES);
 /** More than the largest record with its page headers. */
 const LINK_DISTANCE_MAX = 2n ** 31n;
 
 /**
- * Whether it is proven that no record begins at `position`: in the place of `xl_prev` is no address of an earlier record. Zeros prove
- * nothing, because a hole and the first record of a branch have them too. Undefined when the WAL cannot be read.
+ * Whether it is proven that no record begins at `position`. Undefined when the WAL at `position` cannot be read.
+ *
+ * Usually the bytes in the place of `xl_prev` decide. If those are zeros, the records of the page are followed instead, which can take
+ * four reads for each of 340 records.
  */
 export async function isWithinRecord(
-  readByte: (position: Lsn) => Promise<number | undefined>,
+  readByte: ReadByte,
   position: Lsn,
   segmentBytes: number,
 ): Promise<boolean | undefined> {
-  const afterHeader = (at: bigint) => {
-    if (at % BigInt(WAL_PAGE_BYTES) !== 0n) return at;
-    return at + BigInt(at % BigInt(segmentBytes) === 0n ? LONG_PAGE_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES);
-  };
-  const start = afterHeader(((position + LINK_BYTES - 1n) / LINK_BYTES) * LINK_BYTES);
-  const linkLsn = afterHeader(start + BigInt(RECORD_PREVIOUS_OFFSET));
-  let link = 0n;
-  for (let at = 0n; at < LINK_BYTES; at++) {
-    const byte = await readByte(lsn(linkLsn + at));
-    if (byte === undefined) return undefined;
-    link |= BigInt(byte) << (8n * at);
+  const start = afterHeader(align(position), segmentBytes);
+  const link = await readLink(readByte, start, segmentBytes);
+  if (link === undefined) return undefined;
+  return link === 0n ? await isCoveredOnPage(readByte, start, segmentBytes) : !isLink(link, start, segmentBytes);
+}
+
+/**
+ * Like {@link isWithinRecord}, for WAL in which each read is slow. It reads only the place of `xl_prev`. Zeros there prove nothing, because
+ * a hole and the first record of a branch have them too.
+ */
+export async function hasImpossibleLink(
+  readByte: ReadByte,
+  position: Lsn,
+  segmentBytes: number,
+): Promise<boolean | undefined> {
+  const start = afterHeader(align(position), segmentBytes);
+  const link = await readLink(readByte, start, segmentBytes);
+  return link === undefined ? undefined : link !== 0n && !isLink(link, start, segmentBytes);
+}
+
+/** Alignment keeps `xl_prev` within one page. */
+function readLink(readByte: ReadByte, start: bigint, segmentBytes: number) {
+  return readNumber(readByte, afterHeader(start + BigInt(RECORD_PREVIOUS_OFFSET), segmentBytes), 8);
+}
+
+/** Whether `link` can be the address of the record before `start`. Postgres never uses the first segment. */
+function isLink(link: bigint, start: bigint, segmentBytes: number): boolean {
+  return link % ALIGNMENT === 0n && link >= segmentBytes && link < start && start - link <= LINK_DISTANCE_MAX;
+}
+
+/**
+ * Whether a record that begins before `start` reaches past it. The page's header says where the page's first record begins, and each
+ * record's length says where the next one begins. False if a hole or an unreadable byte breaks that chain.
+ */
+async function isCoveredOnPage(readByte: ReadByte, start: bigint, segmentBytes: number): Promise<boolean> {
+  const page = start - (start % PAGE);
+  const field = (offset: number, sizeBytes: number) => readNumber(readByte, page + BigInt(offset), sizeBytes);
+  if ((await field(PAGE_ADDRESS_OFFSET, 8)) !== page) return false;
+  const info = await field(PAGE_INFO_OFFSET, 2);
+  if (info === undefined) return false;
+  const remainingBytes = (info & BigInt(FIRST_IS_CONTRECORD)) === 0n ? 0n : await field(PAGE_REMAINING_OFFSET, 4);
+  if (remainingBytes === undefined) return false;
+  let next = align(afterHeader(page, segmentBytes) + remainingBytes);
+  while (next < start) {
+    const length = await readNumber(readByte, next, 4);
+    if (length === undefined || length < RECORD_HEADER_BYTES) return false;
+    next = align(next + length);
   }
-  // Postgres never uses the first segment.
-  const isAddress = link % LINK_BYTES === 0n && link >= segmentBytes && link < start;
-  return link !== 0n && !(isAddress && start - link <= LINK_DISTANCE_MAX);
+  return next > start;
+}
+
+/** A little-endian number. */
+async function readNumber(readByte: ReadByte, from: bigint, sizeBytes: number): Promise<bigint | undefined> {
+  let number = 0n;
+  for (let at = 0n; at < sizeBytes; at++) {
+    const byte = await readByte(lsn(from + at));
+    if (byte === undefined) return undefined;
+    number |= BigInt(byte) << (8n * at);
+  }
+  return number;
+}
+
+function afterHeader(at: bigint, segmentBytes: number): bigint {
+  if (at % PAGE !== 0n) return at;
+  return at + BigInt(at % BigInt(segmentBytes) === 0n ? LONG_PAGE_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES);
+}
+
+function align(at: bigint): bigint {
+  return ((at + ALIGNMENT - 1n) / ALIGNMENT) * ALIGNMENT;
 }

@@ -9,6 +9,9 @@ import { isWalSegmentSize } from './wal-segment.ts';
 export const WAL_PAGE_BYTES = 8192;
 export const SHORT_PAGE_HEADER_BYTES = 24;
 export const LONG_PAGE_HEADER_BYTES = 40;
+export const PAGE_INFO_OFFSET = 2;
+export const PAGE_ADDRESS_OFFSET = 8;
+export const PAGE_REMAINING_OFFSET = 16;
 
 /** The page begins with the rest of a record from the page before. */
 export const FIRST_IS_CONTRECORD = 0x0001;
@@ -75,13 +78,14 @@ export function readWalPageHeader(
   address: bigint,
   magic: number,
 ): WalPageHeader | undefined {
-  if (view.getUint16(offset, true) !== magic || view.getBigUint64(offset + 8, true) !== address) return undefined;
-  const info = view.getUint16(offset + 2, true);
+  if (view.getUint16(offset, true) !== magic || view.getBigUint64(offset + PAGE_ADDRESS_OFFSET, true) !== address)
+    return undefined;
+  const info = view.getUint16(offset + PAGE_INFO_OFFSET, true);
   const isLong = (info & LONG_HEADER) !== 0 && address % LONG_HEADER_ALIGNMENT_BYTES === 0n;
   return {
     sizeBytes: isLong ? LONG_PAGE_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES,
     isContinuation: (info & FIRST_IS_CONTRECORD) !== 0,
-    remainingBytes: view.getUint32(offset + 16, true),
+    remainingBytes: view.getUint32(offset + PAGE_REMAINING_OFFSET, true),
   };
 }
 
