@@ -16,12 +16,17 @@ const ALIGNMENT = BigInt(RECORD_ALIGNMENT_BYTES);
 const PAGE = BigInt(WAL_PAGE_BYTES);
 /** More than the largest record with its page headers. */
 const LINK_DISTANCE_MAX = 2n ** 31n;
+/**
+ * Values of `xl_prev` that prove nothing. A hole has zeros. A compute that starts on a branch without knowing the previous record writes
+ * 0/28, the first address after a segment's header.
+ */
+const EMPTY_LINKS = [0n, BigInt(LONG_PAGE_HEADER_BYTES)];
 
 /**
  * Whether it is proven that no record begins at `position`. Undefined when the WAL at `position` cannot be read.
  *
- * Usually the bytes in the place of `xl_prev` decide. If those are zeros, the records of the page are followed instead, which can take
- * four reads for each of 340 records.
+ * Usually the bytes in the place of `xl_prev` decide. If those prove nothing, the records of the page are followed instead, which can
+ * take four reads for each of 340 records.
  */
 export async function isWithinRecord(
   readByte: ReadByte,
@@ -31,13 +36,12 @@ export async function isWithinRecord(
   const start = afterHeader(align(position), segmentBytes);
   const link = await readLink(readByte, start, segmentBytes);
   if (link === undefined) return undefined;
-  return link === 0n ? await isCoveredOnPage(readByte, start, segmentBytes) : !isLink(link, start, segmentBytes);
+  return EMPTY_LINKS.includes(link)
+    ? await isCoveredOnPage(readByte, start, segmentBytes)
+    : !isLink(link, start, segmentBytes);
 }
 
-/**
- * Like {@link isWithinRecord}, for WAL in which each read is slow. It reads only the place of `xl_prev`. Zeros there prove nothing, because
- * a hole and the first record of a branch have them too.
- */
+/** Like {@link isWithinRecord}, for WAL in which each read is slow. It reads only the place of `xl_prev`. */
 export async function hasImpossibleLink(
   readByte: ReadByte,
   position: Lsn,
@@ -45,7 +49,7 @@ export async function hasImpossibleLink(
 ): Promise<boolean | undefined> {
   const start = afterHeader(align(position), segmentBytes);
   const link = await readLink(readByte, start, segmentBytes);
-  return link === undefined ? undefined : link !== 0n && !isLink(link, start, segmentBytes);
+  return link === undefined ? undefined : !EMPTY_LINKS.includes(link) && !isLink(link, start, segmentBytes);
 }
 
 /** Alignment keeps `xl_prev` within one page. */

@@ -26,6 +26,7 @@ const POSITION = lsn(0x1_0000_0100n);
 
 test.each([
   ['a hole', 0n, false],
+  ["the 0/28 of a branch's first record", 0x28n, false],
   ['the address of a large record', POSITION - 2n ** 30n, false],
   ['a small number', 16_384n, true],
   ['an address that is not aligned', POSITION - 41n, true],
