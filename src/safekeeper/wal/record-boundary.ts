@@ -33,33 +33,28 @@ export async function isWithinRecord(
   position: Lsn,
   segmentBytes: number,
 ): Promise<boolean | undefined> {
-  const start = afterHeader(align(position), segmentBytes);
-  const link = await readLink(readByte, start, segmentBytes);
-  if (link === undefined) return undefined;
-  return EMPTY_LINKS.includes(link)
-    ? await isCoveredOnPage(readByte, start, segmentBytes)
-    : !isLink(link, start, segmentBytes);
+  const link = await judgeLink(readByte, position, segmentBytes);
+  if (link === 'Empty') return await isCoveredOnPage(readByte, recordStartAt(position, segmentBytes), segmentBytes);
+  return link === undefined ? undefined : link === 'Impossible';
 }
 
-/** Like {@link isWithinRecord}, for WAL in which each read is slow. It reads only the place of `xl_prev`. */
-export async function hasImpossibleLink(
+/**
+ * Judges the bytes that would be `xl_prev` if a record began at `position`. That takes only eight reads, so it also suits WAL in remote
+ * storage. Undefined when those bytes cannot be read.
+ */
+export async function judgeLink(
   readByte: ReadByte,
   position: Lsn,
   segmentBytes: number,
-): Promise<boolean | undefined> {
-  const start = afterHeader(align(position), segmentBytes);
-  const link = await readLink(readByte, start, segmentBytes);
-  return link === undefined ? undefined : !EMPTY_LINKS.includes(link) && !isLink(link, start, segmentBytes);
-}
-
-/** Alignment keeps `xl_prev` within one page. */
-function readLink(readByte: ReadByte, start: bigint, segmentBytes: number) {
-  return readNumber(readByte, afterHeader(start + BigInt(RECORD_PREVIOUS_OFFSET), segmentBytes), 8);
-}
-
-/** Whether `link` can be the address of the record before `start`. Postgres never uses the first segment. */
-function isLink(link: bigint, start: bigint, segmentBytes: number): boolean {
-  return link % ALIGNMENT === 0n && link >= segmentBytes && link < start && start - link <= LINK_DISTANCE_MAX;
+): Promise<'Possible' | 'Impossible' | 'Empty' | undefined> {
+  const start = recordStartAt(position, segmentBytes);
+  // Alignment keeps `xl_prev` within one page.
+  const link = await readNumber(readByte, afterHeader(start + BigInt(RECORD_PREVIOUS_OFFSET), segmentBytes), 8);
+  if (link === undefined) return undefined;
+  if (EMPTY_LINKS.includes(link)) return 'Empty';
+  // Postgres never uses the first segment.
+  const isAddress = link % ALIGNMENT === 0n && link >= segmentBytes && link < start;
+  return isAddress && start - link <= LINK_DISTANCE_MAX ? 'Possible' : 'Impossible';
 }
 
 /**
@@ -92,6 +87,10 @@ async function readNumber(readByte: ReadByte, from: bigint, sizeBytes: number): 
     number |= BigInt(byte) << (8n * at);
   }
   return number;
+}
+
+function recordStartAt(position: Lsn, segmentBytes: number): bigint {
+  return afterHeader(align(position), segmentBytes);
 }
 
 function afterHeader(at: bigint, segmentBytes: number): bigint {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Lsn, lsn } from '../../../src/domain/lsn.ts';
-import { hasImpossibleLink, isWithinRecord } from '../../../src/safekeeper/wal/record-boundary.ts';
+import { isWithinRecord, judgeLink } from '../../../src/safekeeper/wal/record-boundary.ts';
 import { generateWal } from '../../support/safekeeper/wal-generator.ts';
 
 const SEGMENT = 1 << 20;
@@ -35,7 +35,7 @@ test.each([
 ])('%s in the place of the link', async (_what, link, expected) => {
   const readByte = async (at: Lsn) => Number((link >> (8n * (at - POSITION - 8n))) & 255n);
   expect(await isWithinRecord(readByte, POSITION, SEGMENT)).toBe(expected);
-  expect(await hasImpossibleLink(readByte, POSITION, SEGMENT)).toBe(expected);
+  expect((await judgeLink(readByte, POSITION, SEGMENT)) === 'Impossible').toBe(expected);
 });
 
 test('WAL that cannot be read proves nothing', async () => {

@@ -9,7 +9,7 @@ import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
 import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
 import { readRecordLength } from '../../../safekeeper/wal/cut-record.ts';
 import { hasNothingBefore, type SparseWal } from '../../../safekeeper/wal/last-commit.ts';
-import { hasImpossibleLink } from '../../../safekeeper/wal/record-boundary.ts';
+import { judgeLink } from '../../../safekeeper/wal/record-boundary.ts';
 import { compareLastCommit } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
 
@@ -85,6 +85,6 @@ export async function compareRemoteWal(
   // A record length of 0 means that remote storage has zeros at this position, which no pageserver can read past. Replicas that were
   // created again at a higher LSN upload such zeros in place of the WAL before their start.
   if ((await readRecordLength(readByte, position, range.segmentBytes)) === 0) return 'No';
-  const isWithin = await hasImpossibleLink(readByte, position, range.segmentBytes);
-  return isWithin === undefined ? 'Unknown' : isWithin ? 'No' : 'Yes';
+  const link = await judgeLink(readByte, position, range.segmentBytes);
+  return link === undefined ? 'Unknown' : link === 'Impossible' ? 'No' : 'Yes';
 }
