@@ -61,7 +61,7 @@ export const FIELDS: { readonly [Name in FieldName]-?: StoredField<NonNullable<B
   fingerprint: { codec: FINGERPRINT, entry: 'fingerprint', packed: 'p', write: 'Later' },
   replacedSpan: { codec: SPAN, entry: 'replacedSpan', packed: 's', write: 'AtOnce' },
   oldHorizonLsn: { codec: LSN, entry: 'oldHorizonLsn', packed: 'h', write: 'AtOnce' },
-  shardsAgreeLsn: { codec: LSN, entry: 'shardsAgreeLsn', packed: 'a', write: 'Later' },
+  shardsAgreeLsn: { codec: LSN, entry: 'shardsAgreeLsn', packed: 'a', write: 'WhenSet' },
   joinedLsn: { codec: LSN, entry: 'joinedLsn', packed: 'j', write: 'AtOnce' },
 };
 

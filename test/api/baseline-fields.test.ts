@@ -120,3 +120,10 @@ test('status and roster are renewed at once for the same changes, and not for co
     expect(isBaselineOutdated(one, grown)).toBe(false);
     expect(isBaselineOutdated({ ...one, resumedTerm: undefined }, one)).toBe(one.resumedTerm !== undefined);
   }));
+
+test('the first LSN at which the shards agree is stored at once, and a later one is not', () =>
+  holds(baselines, (baseline) => {
+    const [none, first, later] = [undefined, 0x100n, 0x200n].map((shardsAgreeLsn) => ({ ...baseline, shardsAgreeLsn }));
+    expect(isBaselineOutdated(none, first)).toBe(true);
+    expect(isBaselineOutdated(first, later)).toBe(false);
+  }));

@@ -51,9 +51,10 @@ async function divideShards(site: Site, operator: 'Remembers' | 'Forgets') {
   const [rows, time] = [[...main.rows], new Date().toISOString()];
   await main.untilIngested();
   await neon.upload();
-  // A new operator reads the uploads at once, and a running one only every five minutes.
+  // A new operator reads the uploads at once, and a running one only every five minutes. The uploads enter the baseline when the operator
+  // next reads the replicas. If its first read of them came before the pageserver's response, that is a minute later.
   await kubernetes.restartOperator();
-  await sleep(15);
+  await sleep(75);
   main.isWriting = true;
   await main.commits(20);
   const snapshots = all.map((each) => each.snapshot());
