@@ -31,6 +31,7 @@ export class Findings {
   readonly excuses = new Set<Assumption>();
   /** Assumptions that the set-up itself has to keep true. */
   readonly barred = new Set<Assumption>();
+  private readonly excused = new Set<string>();
   private readonly trace: ((line: string) => void) | undefined;
 
   constructor(trace: ((line: string) => void) | undefined) {
@@ -44,8 +45,11 @@ export class Findings {
   add(findings: Iterable<Finding>): void {
     for (const finding of findings) {
       const excuse = this.excuseFor(finding);
-      if (excuse !== undefined) this.excuses.add(excuse);
-      else if (!this.failures.has(finding.kind)) {
+      if (excuse !== undefined) {
+        this.excuses.add(excuse);
+        if (!this.excused.has(finding.kind)) this.trace?.(`EXCUSED by "${excuse}": ${finding.kind}: ${finding.detail}`);
+        this.excused.add(finding.kind);
+      } else if (!this.failures.has(finding.kind)) {
         this.failures.set(finding.kind, finding.detail);
         this.trace?.(`FAILED ${finding.kind}: ${finding.detail}`);
       }
