@@ -25,7 +25,8 @@ export type RaisedFence =
     }
   | { readonly kind: 'Election' };
 
-type Raising = Pick<RecoveryIntent, 'fence' | 'raised' | 'duringElection'> & { readonly donor?: SafekeeperId };
+type Raising = Pick<RecoveryIntent, 'fence' | 'raised' | 'duringElection'> &
+  Partial<Pick<RecoveryIntent, 'donor' | 'witnesses'>>;
 
 const READ_INTERVAL_MS = 100;
 
@@ -58,7 +59,7 @@ export async function letCatchUp(
  * `reads` must have been taken just now. `confirmIntent` decides whether enough were raised. Throws only the signal's reason.
  */
 export async function raiseFence(
-  { fence, raised, duringElection, donor }: Raising,
+  { fence, raised, duringElection, donor, witnesses = raised }: Raising,
   reads: Observation,
   { timeline, source, clientOf }: FenceTarget,
   signal: AbortSignal,
@@ -66,7 +67,10 @@ export async function raiseFence(
   const before = answeredOf(reads);
   const isRaised = (id: SafekeeperId) => before.some((each) => each.id === id && each.status.term >= fence.term);
   const lower = raised.filter((id) => !isRaised(id));
-  if (lower.length > 0 && !duringElection && isElectionUnderWay(before)) return { kind: 'Election' };
+  // Look for an election on the same replicas as the plan did. Only the plan's wait has a deadline, so an election that the plan cannot see
+  // would hold the fence back for ever.
+  const watched = before.filter(({ id }) => witnesses.includes(id));
+  if (lower.length > 0 && !duringElection && isElectionUnderWay(watched)) return { kind: 'Election' };
   const raise = async (id: SafekeeperId) => await clientOf(id)?.termBump(timeline, fence.term, signal);
   const persist = async (id: SafekeeperId) => await clientOf(id)?.checkpoint(timeline, signal);
   const persisting = donor !== undefined && isRaised(donor) ? [persist(donor)] : [];
