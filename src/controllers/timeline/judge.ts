@@ -230,7 +230,7 @@ function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolea
 }
 
 function isWorthReporting(
-  { cluster, record, observation }: Observed,
+  { cluster, record, observation, settings, clock }: Observed,
   { members, replicas }: Planned,
   outcome: Outcome,
 ): boolean {
@@ -238,12 +238,16 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Report `MembersUnknown` only when every safekeeper has responded. A safekeeper whose pod is still running `restore` counts as having
-    // responded, because `restore` may be waiting for a person to name this timeline's members. If the report waited for that safekeeper,
-    // nobody would ever be asked to name them.
+    // Report `MembersUnknown` only when every safekeeper has responded, or is no longer waited for. A safekeeper may itself be waiting for a
+    // person to name this timeline's members: its `restore` cannot end without them, and a dead safekeeper gets no new disk. If the report
+    // waited for that safekeeper, nobody would ever be asked to name them.
+    const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&
-      cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));
+      cluster.expected.every(
+        ({ id, state, downSinceMs = nowMs }) =>
+          state.kind === 'Reachable' || cluster.isWaiting(id) || nowMs - downSinceMs >= settings.unknownTimeoutMs,
+      );
     return (
       isAllSeen && (cluster.timelines.size <= UNKNOWN_SHOWN_MAX || witnessesOf(replicas).length < USUAL_MEMBER_COUNT)
     );
