@@ -349,6 +349,13 @@ export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | und
   return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
 }
 
+/** Where a plan that waits for a decision lets the timeline go on, and which compute it refuses. */
+export function undecidedPlanOf(entry: RescueEntry | undefined) {
+  if (entry?.phase !== 'Planned') return undefined;
+  const { phase, lsn, foreignTerm = '' } = entry;
+  return { phase, lsn: parseLsn(lsn) ?? INVALID_LSN, foreignTerm: parseTerm(foreignTerm) };
+}
+
 export function boundPartsOf({
   id,
   keepLsn = '',

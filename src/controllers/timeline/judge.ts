@@ -31,7 +31,7 @@ import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
-import { isDecidable, needsSeeds } from '../../api/rescue.ts';
+import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
 
 /**
  * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that an idle timeline's members are
@@ -58,7 +58,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followRest(observed, planned);
   const { positions } = record;
-  record.learn({ memberFacts, losses, positions: latestPositions(observed, planned) });
+  record.learn({ memberFacts, losses, positions: latestPositions(observed, acted) });
   if (rescuing?.baseline !== undefined) record.beginAnew(withReplacedEnd(record.positions.baseline, rescuing.baseline));
   learnLostBranches(observed, acted, positions.baseline);
   learnOwedBranchPoint(observed, acted);
@@ -83,8 +83,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }
 
-function latestPositions({ cluster, timeline, record, rescue, clock }: Observed, planned: Acted['planned']) {
-  const givenUpLsn = givenUpUploadsEnd(planned.replicas, rescue);
+function latestPositions({ cluster, timeline, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {
+  const givenUpLsn = givenUpUploadsEnd(planned.replicas, undecidedPlanOf(rescuing?.entry) ?? rescue);
   const ingested = cluster.pageservers?.positions.ingested(timeline);
   return learnPositions(record.positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
 }

@@ -49,7 +49,7 @@ interface Leaving {
   readonly phase: string;
   readonly lsn: Lsn;
   readonly foreignTerm: Term | undefined;
-  readonly unusedRemoteLsn: Lsn | undefined;
+  readonly unusedRemoteLsn?: Lsn | undefined;
 }
 
 /**
@@ -58,11 +58,12 @@ interface Leaving {
  * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
  * may lie after `endLsn`.
  *
- * Such a compute's uploads count from the rescue's first phase on. Only its replicas show them, and those may be lost before the rescue
- * looks into remote storage.
+ * Such a compute's uploads count as soon as a plan has identified the compute. Only its replicas show them, and those may be lost before a
+ * rescue looks into remote storage.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
-  if (rescue?.phase !== 'Uploading' && rescue?.phase !== 'Seeding' && rescue?.phase !== 'Copying') return INVALID_LSN;
+  if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))
+    return INVALID_LSN;
   const { unusedRemoteLsn, foreignTerm } = rescue;
   const isUnused = unusedRemoteLsn !== undefined && rescue.phase !== 'Uploading';
   const unusedLsn = isUnused ? lsn(unusedRemoteLsn - 1n) : INVALID_LSN;
