@@ -130,7 +130,7 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
   // create one seed, and wait to see whether that compute connects and tells the seed its system id. A newly started compute sends no
   // system id yet: it first runs `--sync-safekeepers`, which needs a majority.
-  if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
+  if (position.lowestLsn !== position.highestLsn && !isOldComputeWaiting(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
       plant(scene, first) ?? (hasNone ? { kind: 'Refuse', refusal: 'ShardsDiffer' } : { kind: 'Wait', on: 'Compute' })
@@ -140,6 +140,12 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   if (planting?.kind === 'Restart' && planting.id !== first.id) return { ...planting, ...inAnyOrder(scene) };
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
+
+/** Whether the compute from before the loss is connected to a seed. Having found it earlier is not enough, because it may have died since. */
+function isOldComputeWaiting({ rescue, replicas, seed }: Scene): boolean {
+  const isMet = ({ status }: Holder) => isSeed(status, seed) && status.hasMetCompute === true && status.computes > 0;
+  return rescue.compute === 'Found' && replicas.some(isMet);
+}
 
 /**
  * Wraps a phase's `step` in the checks that every phase in this file needs. The step is taken only if the pageserver and all members have

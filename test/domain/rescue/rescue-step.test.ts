@@ -163,14 +163,22 @@ describe('a compute in a term that the operator has never seen', () => {
 
 test('shards that differ get seeds only for a running compute', () => {
   const pageserver = position(1_000n, { highestLsn: 1_100n });
-  const step = (compute?: string) =>
+  const step = (compute?: string, seed = {}) =>
     stepAt(
-      { 1: written(1_000, [3, 1_000]), 2: LOST, 3: LOST },
+      { 1: changed(written(1_000, [3, 1_000]), seed), 2: LOST, 3: LOST },
       { phase: 'Seeding', term: 3n, compute },
       { pageserver },
     );
-  expect(step()).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
-  expect(step('Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
+  const refusal = { kind: 'Refuse', refusal: 'ShardsDiffer' };
+  expect(step()).toEqual(refusal);
+  expect(step('Found', { hasMetCompute: true, computes: 1 })).toMatchObject({
+    kind: 'Create',
+    id: 2n,
+    seed: { lsn: 1_000n },
+  });
+  // The compute has died. In the second case the seed was also created again, and a new compute waits on it.
+  expect(step('Found', { hasMetCompute: true, computes: 0 })).toEqual(refusal);
+  expect(step('Found', { hasMetCompute: false, computes: 1 })).toEqual(refusal);
 });
 
 test('the relay stays while one shard has read less of it than another', () => {
