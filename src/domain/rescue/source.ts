@@ -28,8 +28,6 @@ export interface SourceInput extends Evidence {
   readonly remoteLsn: Lsn | undefined;
   /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
   readonly managed: readonly SafekeeperId[];
-  /** See `RescueInput.readers`. */
-  readonly readers?: ReadonlyMap<SafekeeperId, unknown> | undefined;
   /**
    * The membership configuration that a new replica needs. Undefined if the timeline has a configuration that the operator does not know.
    */
@@ -252,12 +250,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 /**
  * Whether this replica may have lagged behind the lost replicas without the operator noticing. Normally the pageserver reveals a lag by
  * being ahead of the replica. But if the pageserver has restarted since its last commit, it may have lost the WAL by which it was ahead.
- * False if neither the pods nor the replica's `backup_lsn` show that the safekeepers have remote storage.
  */
-function mayLagUnseen({ lastCommit, baseline, readers }: SourceInput, replica: ReplicaStatus): boolean {
-  const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;
-  const hasStorage = backupLsn > timelineStartLsn || (readers?.size ?? 0) > 0;
-  if (lastCommit === undefined || !hasStorage || replica.compute === 'Streaming') return false;
+function mayLagUnseen({ lastCommit, baseline }: SourceInput, { compute, flushLsn }: ReplicaStatus): boolean {
+  if (lastCommit === undefined || compute === 'Streaming') return false;
   const wasLevel = baseline !== undefined && baseline.commitLsn >= flushLsn;
   return lastCommit.pageserverStartedMs > Math.max(lastCommit.atMs, wasLevel ? baseline.readAtMs : 0);
 }
