@@ -4,7 +4,7 @@ import type { History } from './histories.ts';
 import { PODS } from './kubernetes.ts';
 import { say, sleep, until, within } from './machine.ts';
 import { IDS } from './neon.ts';
-import { untilPlanned } from './one-node.ts';
+import { A_MIB_OF_WAL, untilPlanned } from './one-node.ts';
 import type { Site } from './site.ts';
 
 // All volumes go back to snapshots. Compute and pageserver die too, so only the operator's record shows that commits are missing.
@@ -117,9 +117,66 @@ async function repeatTerm(site: Site): Promise<void> {
   await kubernetes.command('rescue', '--yes');
 }
 
+/**
+ * Two volumes go back, and elect a second compute in the term of the first. The third volume and the pageserver have the first compute's
+ * WAL. The second compute still runs during the rescue, and afterwards writes past the end of that WAL.
+ */
+async function repeatTermBesideSurvivor(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  const [survivor, ...others] = IDS.map((id) => site.safekeeper(id));
+  const termOn = async (id: number) => (await main.replica(id)).acceptor_state.term;
+  main.isWriting = false;
+  await sleep(1);
+  await main.suspend();
+  await Promise.all(others.map((each) => each.stop()));
+  const paths = others.map((each) => each.snapshot());
+  await Promise.all(others.map((each) => each.start()));
+  await site.untilWhole();
+  await main.start();
+  await main.sql(A_MIB_OF_WAL);
+  main.isWriting = true;
+  await main.commits(LOST_ROWS);
+  main.isWriting = false;
+  await sleep(1);
+  await main.untilLevel();
+  await main.untilIngested();
+  const [term, endLsn] = [await termOn(1), parseLsn((await main.replica(1)).commit_lsn)!];
+
+  await Promise.all([main.kill(), kubernetes.killOperator()]);
+  // A restart would make the safekeeper forget its commit position.
+  survivor.freeze();
+  // Otherwise the second compute would be elected on it before the rescue, and so get another term.
+  survivor.cutFromComputes();
+  await until('the same term again', async () => {
+    await Promise.all([main.kill(), neon.killPageserver()]);
+    for (const [at, each] of others.entries()) await each.replaceDisk(paths[at]);
+    await Promise.all([neon.startPageserver(), ...others.map((each) => each.start())]);
+    await untilSnapshotsAreIngested(site, [2, 3]);
+    await main.start();
+    return (await termOn(2)) === term;
+  });
+  await main.sql('select txid_current()');
+  await Promise.all([neon.killPageserver(), ...others.map((each) => each.stop())]);
+  survivor.thaw();
+  await neon.startPageserver();
+  await until('the first history', async () => parseLsn((await neon.positions())[0].last_record_lsn)! >= endLsn);
+  await Promise.all(others.map((each) => each.start()));
+  await kubernetes.restartOperator();
+
+  await untilPlanned(site, main);
+  const planOf = async () => (await kubernetes.timelineObject(main.timeline)).status.rescue;
+  site.check(await within(30, async () => (await planOf()).foreignTerm), 'the plan misses the second compute');
+  // On copies of the survivor the second compute would be elected, and send them its WAL.
+  site.check((await planOf()).source === 1, `the plan is ${JSON.stringify(await planOf())}`);
+  await kubernetes.command('rescue', '--yes', '--delete-outdated');
+  const isConfirmed = await main.sql(`${A_MIB_OF_WAL}; ${A_MIB_OF_WAL}`, WATCHED_S).then(Boolean, () => false);
+  site.check(!isConfirmed, 'the second compute commits on the rescued replicas');
+}
+
 /** As after the suspension, or the compute would need a further election to let the pageserver catch up. */
-async function untilSnapshotsAreIngested({ main, neon }: Site): Promise<void> {
-  const commits = await Promise.all(IDS.map(async (id) => parseLsn((await main.replica(id)).commit_lsn)!));
+async function untilSnapshotsAreIngested({ main, neon }: Site, ids: readonly number[] = IDS): Promise<void> {
+  const commits = await Promise.all(ids.map(async (id) => parseLsn((await main.replica(id)).commit_lsn)!));
   const isLevel = (each) =>
     each.timeline_id !== main.timeline || commits.every((end) => parseLsn(each.last_record_lsn)! >= end);
   await until('ingestion', async () => (await neon.positions()).every(isLevel));
@@ -130,6 +187,11 @@ const COMMON = { isRescue: true, isQuick: true, needsOperator: true };
 export const ROLLBACK_HISTORIES: Readonly<Record<string, History>> = {
   'rescue: all volumes go back 150 s while the operator runs': { ...COMMON, play: (site) => rollBack(site, 'Runs') },
   'rescue: all volumes go back, and a second compute gets the term of the first': { ...COMMON, play: repeatTerm },
+  'rescue: two volumes go back, and a second compute runs in the term of the survivor': {
+    ...COMMON,
+    isQuick: false,
+    play: repeatTermBesideSurvivor,
+  },
   'rescue: all volumes go back 150 s while the operator restarts': {
     ...COMMON,
     play: (site) => rollBack(site, 'Restarts'),

@@ -135,6 +135,10 @@ export class Safekeeper {
     this.process!.kill('SIGSTOP');
   }
 
+  thaw(): void {
+    this.process!.kill('SIGCONT');
+  }
+
   /** Only computes lose their way to it. */
   cutFromComputes(isCut = true): void {
     this.isCut = isCut;

@@ -3,7 +3,7 @@ import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
-import type { Replica } from '../replicas/replica-state.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term, TermLsn } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
@@ -33,7 +33,7 @@ export const REFILL_STALL_MS = 5_000;
  * The term of a compute that has started on outdated replicas, and so confirms commits that no pageserver reads. Any of five signs reveals
  * such a compute:
  * - The compute's WAL contradicts the baseline.
- * - The compute is connected to a replica from before the last rescue, and that replica's WAL differs from the pageserver's.
+ * - The compute has a term that was used twice, and streams to a replica whose WAL differs from the pageserver's.
  * - The compute has sent all its WAL, but the replicas that it writes to are still behind the pageserver.
  * - The pageserver's last commit differs from the record at the same LSN in the compute's WAL.
  * - The compute's term history shows that the replicas which elected it lacked commits of the baseline. Those replicas have been lost
@@ -67,20 +67,25 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const writing = latestOf(
     logs.filter(
       (log) =>
-        contradicts(log) || continuesOldDisk(input, log) || endsBeforePageserver(input, log) || isRejected(input, log),
+        contradicts(log) || streamsOtherWal(input, log) || endsBeforePageserver(input, log) || isRejected(input, log),
     ),
   );
   return writing?.lastLogTerm ?? termFromLostVoters(input);
 }
 
 /**
- * Whether a compute streams to a replica that is older than the seeds of the last rescue, and that replica's WAL differs from the
- * pageserver's. The WAL has to be compared, because terms do not reveal such a compute. The compute from before that rescue may return
- * together with its old disk, and another compute may have got the same term on the seeds.
+ * Whether a compute streams to a replica whose WAL differs from the pageserver's, in a term that the pageserver's history may have too.
+ * Only the bytes of the WAL then reveal the compute. A term can occur twice in two ways:
+ * - The replica is older than the seeds of the last rescue, and another compute has got the same term on those seeds.
+ * - Rolled-back disks have elected a second compute in the baseline's term. The compute with the pageserver's history can stream to such a
+ *   replica too. So the sign counts only if no replica with that history has a compute in this term.
  */
-function continuesOldDisk({ baseline }: Evidence, log: ReplicaStatus): boolean {
-  if (baseline === undefined || baseline.replacedBytes !== undefined || !differsFromPageserver(log)) return false;
-  return beginsEarlier(log, baseline) && log.compute === 'Streaming' && log.lastLogTerm === log.term;
+function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): boolean {
+  const isWritten = (each: ReplicaStatus) => each.compute === 'Streaming' && each.term === log.lastLogTerm;
+  if (baseline === undefined || !differsFromPageserver(log) || !isWritten(log)) return false;
+  if (beginsEarlier(log, baseline)) return baseline.replacedBytes === undefined;
+  const written = replicas.flatMap(({ status }) => status ?? []).filter(isWritten);
+  return log.term === baseline.term && written.every(differsFromPageserver);
 }
 
 /**
@@ -97,6 +102,25 @@ function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined 
   const lacksCommits = ({ term, lsn }: TermLsn) =>
     term > baseline.term && lsn < baseline.endLsn && logs.every(({ flushLsn }) => flushLsn < lsn);
   return logs.find(({ termHistory = [] }) => termHistory.slice(1).some(lacksCommits))?.termHistory?.at(-1)?.term;
+}
+
+/**
+ * Whether the foreign compute may have written the last WAL of this replica. Its term says so, unless the replica is intact, or the bytes
+ * show that two computes had this term: the replica has the pageserver's last commit, and another replica of the term has different WAL.
+ */
+export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTerm: Term | undefined): boolean {
+  const ofTerm = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === foreignTerm);
+  const isOfTwin = replica.status?.sharedCommit?.continuity === 'Yes' && ofTerm.some(differsFromPageserver);
+  return replica.status?.lastLogTerm === foreignTerm && !isWitness(replica) && !isOfTwin;
+}
+
+/**
+ * Whether the foreign compute would go on writing on copies of this replica. Disks that have forgotten their votes can give that compute
+ * the very term that wrote the replica's last WAL. Elected by the copies, the compute would take that WAL for its own, and append its
+ * different history to it. Seeds are safe from that, because their term history never names the foreign compute's term.
+ */
+export function invitesForeignCompute({ lastLogTerm }: ReplicaStatus, foreignTerm: Term | undefined): boolean {
+  return lastLogTerm === foreignTerm;
 }
 
 /**

@@ -3,6 +3,7 @@ import { INVALID_LSN, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { answersOf } from '../observation.ts';
 import { isRelay, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
+import { invitesForeignCompute } from './foreign-compute.ts';
 import { isRemoteWalForeign } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
@@ -280,6 +281,7 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
     source?.status.flushLsn === rescue.keepLsn &&
     // Do not copy a source with an outdated generation: the copies would get its list of members, which may be from before a migration.
     source.status.membership.generation >= scene.seed.membership.generation &&
+    !invitesForeignCompute(source.status, rescue.foreignTerm) &&
     isIntact &&
     mayCopy &&
     !mayFindCommits &&

@@ -10,7 +10,7 @@ import { awaitsPageserver, mayHideJoin, reachesPageserver } from '../replicas/pa
 import { isUnheard, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
-import type { Evidence } from './foreign-compute.ts';
+import { type Evidence, invitesForeignCompute, mayBeForeign } from './foreign-compute.ts';
 import type { LastCommit, PageserverPosition } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
 import { hasGoneOn, isBeyond, isSeed, type Seed } from './seed.ts';
@@ -45,6 +45,7 @@ export interface SourceInput extends Evidence {
  * - A rescue with seeds could not keep more WAL than the replica has.
  * - The replica has no WAL that a later term has replaced.
  * - The replica is not from before a migration.
+ * - No compute that has started on outdated replicas would take the replica's WAL for its own.
  * - Postgres can start where the replica ends.
  * - The replica counts as intact once a person has accepted the loss.
  * If the pageserver's position is not known, the replica always becomes the survivor.
@@ -82,7 +83,11 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   // Do not prefer seeds either if `best` is the seed of an earlier rescue, and a compute was elected on it. No further seed is created
   // while a member has such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
-  const areSeedsBetter = mayRegainBranch || mayHideMore(input, best, committedLsn) || hasOldMembers(input, best);
+  const areSeedsBetter =
+    mayRegainBranch ||
+    invitesForeignCompute(best, foreignTerm) ||
+    mayHideMore(input, best, committedLsn) ||
+    hasOldMembers(input, best);
   const needsSeeds = endLsn < best.flushLsn || needsRecord(pageserver, endLsn, cutsOffWal);
   return needsSeeds || (maySeed && areSeedsBetter) ? fed : copy;
 }
@@ -218,8 +223,7 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
     const flushLsn = soundEnd(baseline, status);
     // A replica whose term history contradicts the baseline is skipped only if it has WAL after the point where the two diverge.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
-    if (isOther || differsFromPageserver(status) || (status.lastLogTerm === foreignTerm && !isWitness(replica)))
-      return [];
+    if (isOther || differsFromPageserver(status) || mayBeForeign(input, replica, foreignTerm)) return [];
     // Skip a seed that an earlier rescue has left, because it has no WAL.
     if (isSeed(status, { lsn: status.timelineStartLsn, relayUntilLsn: undefined }) && !isWitness(replica)) return [];
     const fits =

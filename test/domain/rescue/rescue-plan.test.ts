@@ -125,6 +125,17 @@ test.each([
   expect(situation({ ...ALL_LOST, 1: old }, { baseline }).plan.foreignTerm).toBe(foreignTerm);
 });
 
+test.each([
+  ['only there', 'None', 'Streaming', { foreignTerm: 3n, survivor: undefined, source: 1n }],
+  ['also on the best replica', 'Streaming', 'Streaming', { foreignTerm: undefined, survivor: 1n }],
+  ['nowhere', 'None', 'None', { foreignTerm: undefined, survivor: 1n }],
+])('a replica has other WAL in the same term, and a compute streams %s', (_name, onBest, compute, expected) => {
+  const best = changed(written(1_000, [2, 1], [3, 500]), { compute: onBest });
+  const sharedCommit = { continuity: 'No', lsn: 560n, askedLsn: 600n };
+  const other = changed(written(600, [2, 1], [3, 500]), { compute, sharedCommit, commitLsn: 500n });
+  expect(situation({ 1: best, 2: other, 3: LOST }, { baseline: baselineOf(best) }).plan).toMatchObject(expected);
+});
+
 test('the id of a plan stays while the baseline follows a compute that the plan gives up', () => {
   const planAt = (end: number) => {
     const log = changed(written(end, [2, 2_000]), { compute: 'Streaming' });

@@ -285,6 +285,9 @@ test('a source that would send records without data again is copied, unless it i
   const step = (more = {}) => stepAt(answers, { source: 1n, term: 2n }, { ...changes, ...more });
   expect(step()).toMatchObject({ rescue: { way: 'Survivor', survivor: 1n } });
   expect(step(damaged(answers, 1))).toMatchObject({ rescue: { way: 'Pageserver', keepsEmptyRecords: true } });
+  expect(stepAt(answers, { source: 1n, term: 1n, foreignTerm: 2n }, changes)).toMatchObject({
+    rescue: { way: 'Pageserver', keepsEmptyRecords: true },
+  });
   expect(step({ membership: { generation: 3, members: [], newMembers: null } })).toMatchObject({
     rescue: { way: 'Pageserver' },
   });
