@@ -131,7 +131,7 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
   // create one seed, and wait to see whether that compute connects and tells the seed its system id. A newly started compute sends no
   // system id yet: it first runs `--sync-safekeepers`, which needs a majority.
-  if (position.lowestLsn !== position.highestLsn && !isOldComputeWaiting(scene)) {
+  if (position.lowestLsn !== position.highestLsn && !hasOldComputeCome(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
       plant(scene, first) ?? (hasNone ? { kind: 'Refuse', refusal: 'ShardsDiffer' } : { kind: 'Wait', on: 'Compute' })
@@ -142,9 +142,13 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
   return planting ?? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed });
 });
 
-/** Whether the compute from before the loss is connected to a seed. Having found it earlier is not enough, because it may have died since. */
-function isOldComputeWaiting({ rescue, replicas, seed }: Scene): boolean {
-  const isMet = ({ status }: Holder) => isSeed(status, seed) && status.hasMetCompute === true && status.computes > 0;
+/**
+ * Whether the compute from before the loss has reached one of the present seeds. Having found it earlier is not enough, because it may have
+ * died since, together with the seed that it had reached. An open connection cannot be required: a seed rejects that compute's WAL, so the
+ * compute is connected only for a moment each second.
+ */
+function hasOldComputeCome({ rescue, replicas, seed }: Scene): boolean {
+  const isMet = ({ status }: Holder) => isSeed(status, seed) && status.hasMetCompute === true;
   return rescue.compute === 'Found' && replicas.some(isMet);
 }
 
