@@ -52,8 +52,17 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
+ * The id of the branch that the status advises. The id changes with the advised LSN, so that a branch at an LSN that has turned out to be
+ * wrong does not retire the timeline. If a person has to choose the LSN, the id stays the same whatever the operator learns meanwhile.
+ */
+export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<typeof branchPointOf>): string {
+  const isChosenByPerson = doubtAboutShards(...facts)?.kind === 'Unproven';
+  return advisedBranchOf(timeline, isChosenByPerson ? INVALID_LSN : branchPointOf(...facts));
+}
+
+/**
  * The existing branches of a retired timeline that may mix two histories. Such a branch begins after the last LSN at which the tenant's
- * shards are known to agree, or after `joinedLsn`. The branch that the status has advised a person to create (`advisedBranchOf`) is left
+ * shards are known to agree, or after `joinedLsn`. The branch that the status has advised a person to create (`newBranchIdOf`) is left
  * out, because that person has just chosen its LSN.
  */
 export function branchesThatMayMix(
@@ -66,16 +75,16 @@ export function branchesThatMayMix(
   const agreedLsn =
     doubt === undefined ? known.baseline?.joinedLsn : doubt.kind === 'Earlier' ? doubt.lsn : INVALID_LSN;
   if (agreedLsn === undefined) return [];
-  const advised = advisedBranchOf(timeline, branchPointOf(ingested, known, rescue));
+  const advised = newBranchIdOf(timeline, ingested, known, rescue);
   return (ingested.branches ?? []).flatMap(({ timelineId, lsn }) =>
     lsn > agreedLsn && timelineId !== advised ? timelineId : [],
   );
 }
 
-/** Whether a person has followed the advice in the status, and created the new branch (`advisedBranchOf`). */
+/** Whether a person has followed the advice in the status, and created the new branch (`newBranchIdOf`). */
 export function hasAdvisedBranch(input: RescueInput, rescue?: Rescue): boolean {
   const { timeline, pageserver } = input;
   if (pageserver.kind !== 'Position') return false;
-  const id = advisedBranchOf(timeline, branchPointOf(pageserver, input, rescue));
+  const id = newBranchIdOf(timeline, pageserver, input, rescue);
   return pageserver.branches?.some(({ timelineId }) => timelineId === id) === true;
 }

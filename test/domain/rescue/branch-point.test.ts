@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
-import { branchesThatMayMix, branchPointOf, doubtAboutShards } from '../../../src/domain/rescue/branch-point.ts';
-import { advisedBranchOf } from '../../../src/domain/rescue/branches.ts';
+import {
+  branchesThatMayMix,
+  branchPointOf,
+  doubtAboutShards,
+  newBranchIdOf,
+} from '../../../src/domain/rescue/branch-point.ts';
 import { position, TIMELINE } from '../../support/domain/rescues.ts';
 
 const APART = position(2_000n, { highestLsn: 3_000n });
@@ -49,11 +53,18 @@ test('a branch is unproven if the shards were never seen to agree', () => {
 test('existing branches are in doubt if they begin after the shards last agreed, except for the advised one', () => {
   const agreed = { ...BASELINE, shardsAgreeLsn: 300n };
   const doubtedOf = (known: object) => {
-    const advised = { timelineId: advisedBranchOf(TIMELINE, branchPointOf(APART, known)), lsn: 2_000n };
+    const advised = { timelineId: newBranchIdOf(TIMELINE, APART, known), lsn: 2_000n };
     const branches = [{ timelineId: 'early', lsn: 300n }, { timelineId: 'late', lsn: 301n }, advised];
     return branchesThatMayMix(TIMELINE, { ...APART, branches }, known);
   };
   expect(doubtedOf({ baseline: agreed })).toEqual([]);
   expect(doubtedOf({ baseline: agreed, hadOutdatedVoters: true })).toEqual(['late']);
   expect(doubtedOf({ baseline: BASELINE })).toEqual(['early', 'late']);
+});
+
+test('the id of the advised branch follows the advised LSN, but not while a person chooses the LSN', () => {
+  const idsOf = (more: object) =>
+    new Set([BASELINE, CONFLICT].map((each) => newBranchIdOf(TIMELINE, APART, { baseline: { ...each, ...more } })));
+  expect(idsOf({ shardsAgreeLsn: 300n }).size).toBe(2);
+  expect(idsOf({}).size).toBe(1);
 });

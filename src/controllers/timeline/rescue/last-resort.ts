@@ -3,9 +3,8 @@ import { formatLsn, type Lsn } from '../../../domain/lsn.ts';
 import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
 import { type LastResort, UNKNOWN_PAGESERVER } from '../../../domain/next-steps/late-rescue.ts';
 import type { NewBranch } from '../../../domain/next-steps/new-branch.ts';
-import { advisedBranchOf } from '../../../domain/rescue/branches.ts';
 import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
-import { branchPointOf, doubtAboutShards } from '../../../domain/rescue/branch-point.ts';
+import { branchPointOf, doubtAboutShards, newBranchIdOf } from '../../../domain/rescue/branch-point.ts';
 import { isOverlong } from '../../../domain/rescue/rescue.ts';
 import type { Judged, ReconcileContext } from '../steps.ts';
 
@@ -44,7 +43,7 @@ function isStalled({ conditions }: TimelineVerdict): boolean {
  */
 export function newBranchAt(context: ReconcileContext, ...facts: Parameters<typeof branchPointOf>): NewBranch {
   const [lsn, doubt] = [branchPointOf(...facts), doubtAboutShards(...facts)];
-  const id = advisedBranchOf(context.timeline, lsn);
+  const id = newBranchIdOf(context.timeline, ...facts);
   return { doubt, branch: createBranch(context, id, doubt?.kind === 'Unproven' ? undefined : lsn) };
 }
 
