@@ -27,7 +27,7 @@ export interface Setup extends NeonOptions {
    * keep the order of their events.
    */
   readonly slowDigests: boolean;
-  /** A compute that cannot read the WAL that a replica needs is not listed there. A real one is, but only for a moment each second. */
+  /** A safekeeper does not list a compute that it refuses, or that cannot read the WAL. A real one does, but only for a moment each second. */
   readonly hidesStarved: boolean;
   /** No safekeeper can read the bytes that tell histories apart, so only the rules for that case are left. */
   readonly hidesBytes: boolean;

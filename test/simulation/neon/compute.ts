@@ -63,6 +63,7 @@ export class Compute {
   /** Once a second. */
   reconnect(): void {
     for (const id of this.timeline.computeList) if (!this.connections.has(id) && this.reaches(id)) this.greet(id);
+    for (const { isHidden, replica } of this.connections.values()) if (isHidden) delete replica.isUnmet;
   }
 
   /** Gets a little further. Called before every request, so no two of them see the same WAL. */

@@ -67,8 +67,16 @@ export class Postgres extends Compute {
     return log;
   }
 
-  /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts WAL that it knows to be committed. */
+  /** If the safekeeper refuses the compute, or the compute cannot read the WAL, the connection ends and is made again a second later. */
   protected override streamFrom(replica: Replica, log: Log): number | undefined {
+    const [id, connection] = [...this.connections].find(([, each]) => each.replica === replica)!;
+    const from = this.agreeOnStart(id, replica, log);
+    if (from === undefined) connection.isHidden = this.neon.options.hidesStarved;
+    return from;
+  }
+
+  /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts WAL that it knows to be committed. */
+  private agreeOnStart(id: number, replica: Replica, log: Log): number | undefined {
     this.end = Math.max(this.end, this.leader!.log.end);
     const own = replica.log.history.filter(({ start }) => start <= replica.log.end);
     let shared = 0;
@@ -84,8 +92,6 @@ export class Postgres extends Compute {
       (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,
     );
     if (from >= this.startedAt! || hasPeer) return from;
-    const [id, connection] = [...this.connections].find(([, each]) => each.replica === replica)!;
-    connection.isHidden = this.neon.options.hidesStarved;
     if (from < replica.log.end) this.neon.emit('truncation', this.timeline, this.neon.safekeeper(id), log);
     replica.log = prefixOf(log, from);
     return undefined;
