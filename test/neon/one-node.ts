@@ -89,6 +89,33 @@ const HISTORIES: Readonly<Record<string, History>> = {
     play: loseBusyNode,
   },
 
+  'the node of a busy database reboots, and its compute on another node lacks the WAL that the pageserver needs': {
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      const kubernetes = site.kubernetes!;
+      const kept = await upload(site, main, 'Busy');
+      await main.commits();
+      // The new compute has no WAL from before its start, so it cannot send the WAL after the pageserver's upload.
+      await main.kill();
+      await main.start();
+      await main.warmUp();
+      await site.untilWhole();
+      await Promise.all([...IDS.map((id) => site.safekeeper(id).replaceDisk()), neon.killPageserver()]);
+      await Promise.all([neon.startPageserver(), ...IDS.map((id) => site.safekeeper(id).start())]);
+      await untilPlanned(site, main);
+      const decide = () => kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
+      await decide();
+      await sleep(30);
+      const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
+      site.check(/save its rows with pg_dump/.test(rescue?.problem), `the rescue is ${JSON.stringify(rescue)}`);
+      site.check((await main.lostRows()).length === 0, 'the compute does not have all rows');
+      await main.kill();
+      main.keepOnly(kept);
+      await site.untilWhole();
+    },
+  },
+
   'the node reboots, and a branch is younger than the last upload of its parent': {
     needsOperator: true,
     async play(site) {

@@ -229,6 +229,12 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
     steps: () => ['joinHistories', 'calm'],
   },
+  youngCompute: {
+    chance: 0.05,
+    suits: hasPageserver,
+    setup: () => ({ forgetsPrevious: true }),
+    steps: () => ['outliveWithoutWal', 'rescue'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

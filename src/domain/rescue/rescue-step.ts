@@ -172,8 +172,8 @@ function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | 
 }
 
 function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
-  const refusal =
-    step?.kind === 'Refuse' ? step.refusal : step?.kind === 'AppendRecord' ? 'NoPreviousRecord' : undefined;
+  const lacksRecord = step?.kind === 'AppendRecord' || step?.kind === 'ListenForCompute';
+  const refusal = step?.kind === 'Refuse' ? step.refusal : lacksRecord ? 'NoPreviousRecord' : undefined;
   const { decision } = input;
   const isOrdered = (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(input, rescue);
   const isLastResort = isOrdered && isOverlong(input, rescue);

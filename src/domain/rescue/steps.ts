@@ -34,6 +34,11 @@ export type RescueStep =
   | { readonly kind: 'ResetCheckpointTimeout' }
   /** Tells a replica that its WAL is committed up to `lsn`. The pageserver reads only committed WAL. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
+  /**
+   * Finds out whether a compute still connects to these seeds. If none does, the rescue's next state is `ifSilent`. Otherwise the rescue
+   * refuses with `NoPreviousRecord`.
+   */
+  | { readonly kind: 'ListenForCompute'; readonly ids: readonly SafekeeperId[]; readonly ifSilent: Rescue }
   /** Writes a WAL record that changes no data at `lsn`, and marks it as committed, as a compute elected in `term` would. */
   | {
       readonly kind: 'AppendRecord';

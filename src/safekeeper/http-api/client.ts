@@ -9,6 +9,7 @@ import type { ProcessStart } from '../../domain/observation.ts';
 import type { Term, TermHistory } from '../../domain/term.ts';
 import type { HttpRequest, HttpResponse, HttpSender } from '../../http/client.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
+import type { ServerInfo } from '../control-file/control-file.ts';
 import { membershipToJson } from '../control-file/control-file-json.ts';
 import { activityQuery, readActivity, type TimelineActivity } from './activity.ts';
 import {
@@ -213,6 +214,12 @@ export class SafekeeperClient {
   /** Changes only `timeline_start_lsn`, before which a safekeeper hashes no WAL. */
   async setStart(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
     await this.patch(timeline, { timeline_start_lsn: formatLsn(lsn) }, signal);
+  }
+
+  /** Sets the system id to 0, and keeps the rest of `server`. The next compute that connects sets the id again. */
+  async eraseSystemId(timeline: TenantTimelineId, server: ServerInfo, signal: AbortSignal): Promise<void> {
+    const updates = { server: { pg_version: server.pgVersion, system_id: 0, wal_seg_size: server.walSegmentSize } };
+    await this.patch(timeline, updates, signal);
   }
 
   /** Sets `peer_horizon_lsn`, which the next message of a compute raises again. Throws unless the response confirms it. */

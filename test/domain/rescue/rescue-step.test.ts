@@ -134,6 +134,20 @@ test('a rescue whose compute is stuck ends only where the next one can start', (
   expect(step({ kind: 'Unknown', problem: 'it is down' })).toEqual({ kind: 'Wait', on: 'Pageserver' });
 });
 
+test('a stuck compute that no seed lists is listened for, before the rescue writes the record that would crash it', () => {
+  const elected = written(1_000, [3, 1_000], [4, 1_000]);
+  const pageserver = position(1_000n, { isStartable: false });
+  const step = (stored: object, seed: typeof elected) => stepAt({ 1: seed, 2: seed, 3: seed }, stored, { pageserver });
+  expect(step({ phase: 'Resuming', compute: 'Fenced' }, elected)).toMatchObject({
+    kind: 'ListenForCompute',
+    ids: [1n, 2n, 3n],
+    ifSilent: { phase: 'Appending', compute: 'Stuck' },
+  });
+  expect(step({ phase: 'Resuming', term: 3n }, written(1_000, [3, 1_000]))).toMatchObject({
+    rescue: { phase: 'Appending' },
+  });
+});
+
 describe('a compute in a term that the operator has never seen', () => {
   const met = changed(written(1_000, [3, 1_000]), { term: 8n, hasMetCompute: true, computes: 1 });
   const step = (stored: object, changes: object) =>

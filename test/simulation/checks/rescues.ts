@@ -43,6 +43,8 @@ export class RescueChecks {
   private readonly knowledge: Knowledge;
   private readonly shown = new Map<Timeline, RescueEntry>();
   private readonly decided = new Map<Timeline, Decided>();
+  /** Running computes that were connected to a seed when the rescue went on to write its own record. */
+  private readonly overruled = new Map<Timeline, Postgres>();
   private readonly corrupted = new Set<Timeline>();
   private readonly abandonedLate = new Set<Timeline>();
   private readonly shards: ShardChecks;
@@ -81,6 +83,8 @@ export class RescueChecks {
         };
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
+      if (this.overruled.get(timeline)?.hasPanicked && this.overruled.delete(timeline))
+        yield { kind: 'a rescue makes the compute panic', detail: `by the record that it writes to ${name}` };
       yield* this.shards.check(timeline);
       yield* this.joins.check(timeline);
       const isDead = pageserver.cannotServe(timeline);
@@ -256,6 +260,9 @@ export class RescueChecks {
       this.abandonedLate.delete(timeline);
       decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }
+    const { compute } = timeline;
+    const isRunning = compute instanceof Postgres && compute.hasWalFrom(Infinity) && compute.connections.size > 0;
+    if (isRunning && entry.phase === 'Appending' && before?.phase === 'Resuming') this.overruled.set(timeline, compute);
     const rescue = decided.get(timeline);
     if (rescue === undefined || rescue.stage === 'Done') return;
     if (entry.phase === 'Abandoned' && rescue.stage === 'Final') this.abandonedLate.add(timeline);

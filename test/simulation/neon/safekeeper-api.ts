@@ -128,11 +128,12 @@ export class SafekeeperApi {
 
   private patch(
     replica: Replica,
-    { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit, timeline_start_lsn: start },
+    { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit, timeline_start_lsn: start, server },
   ): Response {
     delete replica.savedHorizon;
     if (commit) replica.commit = parsePosition(commit);
     if (start) replica.patchedStart = parsePosition(start) === replica.start ? undefined : start;
+    if (server?.system_id === 0) replica.isUnmet = true;
     if (horizon) replica.horizon = parsePosition(horizon);
     replica.saved = undefined;
     if (mconf) replica.membership = parseMembership(mconf);

@@ -49,6 +49,18 @@ export const LOST_QUORUM_ACTIONS = {
     return `the pageserver uploads and crashes; ${losses}; back are ${victims.map(({ name }) => name).join(', ')}`;
   },
 
+  /** A compute outlives the disks, but it has started after the pageserver's upload, and so lacks the WAL that follows the upload. */
+  async outliveWithoutWal(world, { timeline, pick }) {
+    const { neon, pageserver } = world;
+    if (pageserver?.isDown !== false || timeline.compute === undefined) return;
+    pageserver.upload();
+    await world.pass(pick([2, 10]));
+    neon.startCompute(timeline);
+    await world.pass(pick([5, ROUND_S]));
+    pageserver.crash();
+    return `the pageserver uploads, a new compute of ${timeline.name} starts, and the pageserver crashes; ${wipeMajority(world, pick)}`;
+  },
+
   /** That phase lasts for seconds, so the next step would hardly ever meet it by chance. */
   async untilAppending(world) {
     const phases = () =>

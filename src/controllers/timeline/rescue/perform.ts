@@ -10,6 +10,7 @@ import { encodeEmptyRecord } from '../../../safekeeper/wal/empty-record.ts';
 import { walPageMagic } from '../../../safekeeper/wal/wal-page.ts';
 import { isForced } from '../../access/pageservers/forced-timeout.ts';
 import type { Observed } from '../steps.ts';
+import { hearsCompute } from './listen.ts';
 import { compareRemoteWal } from './remote-commit.ts';
 
 /** The steps that change a safekeeper or a pageserver. */
@@ -76,6 +77,8 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
     case 'ResetStart':
       await clientOf(step.id).setStart(timeline, step.lsn, signal);
       return rescue;
+    case 'ListenForCompute':
+      return (await hearsCompute(step.ids.map(clientOf), timeline, observed.clock, signal)) ? rescue : step.ifSilent;
     case 'AppendRecord':
       await appendRecord(observed, step, signal);
       return rescue;

@@ -281,7 +281,9 @@ async function attempt(
   signal: AbortSignal,
 ): Promise<Shown> {
   try {
-    return { step, rescue: await perform(observed, rescue, step, signal) };
+    const next = await perform(observed, rescue, step, signal);
+    const isComputeHeard = step.kind === 'ListenForCompute' && next !== step.ifSilent;
+    return { step, rescue: next, obstacle: isComputeHeard ? refused(observed, input, 'NoPreviousRecord') : undefined };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof Failure)) throw error;
