@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import type { Branch } from './branch.ts';
@@ -98,14 +98,18 @@ const HISTORIES: Readonly<Record<string, History>> = {
       await main.commits();
       // The new compute has no WAL from before its start, so it cannot send the WAL after the pageserver's upload.
       await main.kill();
+      // The default of neon_local, 1 MB, would keep no table in the cache.
+      appendFileSync(join(ENVIRONMENT.NEON_REPO_DIR, 'endpoints/main/postgresql.conf'), "shared_buffers='128MB'\n");
       await main.start();
       await main.warmUp();
+      // This reads the whole table into the cache.
+      await main.lostRows();
       await site.untilWhole();
       await Promise.all([...IDS.map((id) => site.safekeeper(id).replaceDisk()), neon.killPageserver()]);
       await Promise.all([neon.startPageserver(), ...IDS.map((id) => site.safekeeper(id).start())]);
       await untilPlanned(site, main);
-      const decide = () => kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
-      await decide();
+      // The command fails, because the rescue refuses. The refusal has to hold for longer than any of the rescue's waits.
+      await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
       await sleep(30);
       const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
       site.check(/save its rows with pg_dump/.test(rescue?.problem), `the rescue is ${JSON.stringify(rescue)}`);

@@ -1,6 +1,7 @@
 import type { RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { countOf } from '../../base/text.ts';
+import { IF_DUMP_HANGS } from '../../domain/next-steps/rescue-steps.ts';
 import { describePosition, storyOf } from '../../status/model/rescue-story.ts';
 import type { Note } from './survey.ts';
 
@@ -85,11 +86,11 @@ function adviceOf({ result, note, timeline }: Case): string {
 function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Partial<RescueEntry>): string {
   if (compute === 'Resumed') return 'rescued. The compute has sent its WAL and goes on, without a restart.';
   if (compute === 'Stuck')
-    return 'rescued, but the compute does not send its WAL. The newest rows may exist only in its cache: save them with pg_dump, then restart it.';
+    return `rescued, but the compute does not send its WAL. The newest rows may exist only in its cache: save them with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
   if (foreignTerm !== undefined)
-    return 'rescued. A compute may have written another history, which the rescued timeline lacks. If that compute still runs, save its new rows with pg_dump, then restart it.';
+    return `rescued. A compute may have written another history, which the rescued timeline lacks. If that compute still runs, save its new rows with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
   if (compute === 'Started')
-    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'A compute that has been running since before the loss resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it.`;
+    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'A compute that has been running since before the loss resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart computes that hang at startup.';
   return 'rescued. Restart computes that hang at startup. Do not restart a compute that still runs: it continues on the new replicas when it reaches the safekeepers.';
 }

@@ -170,7 +170,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       'After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there.';
     if (failure === undefined)
       return {
-        problem: `${why} The rescue has to write a new record, which would crash the connected compute. ${stopCompute(timelineId)}The rescue then goes on.`,
+        problem: `${why} The rescue has to write a new record, which would crash the running compute. ${stopCompute(timelineId)}The rescue then goes on.`,
       };
     return goOnInBranch(
       `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Give the timeline up only if you cannot open that port to the operator.`,
@@ -300,13 +300,17 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   };
 }
 
+/** Follows each advice to run pg_dump. A query hangs on a page whose latest WAL the pageserver may lack. */
+export const IF_DUMP_HANGS =
+  'If pg_dump hangs, copy the tables one at a time (docs/runbooks/lost-timelines.md#saving-rows-from-a-compute).';
+
 function keepCompute(timelineId: TimelineId, pods: readonly PodStop[]): string {
   const warning = warnOfNoVolume(pods);
   return (
     (warning === undefined ? '' : `${warning}. `) +
     `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep those commits, first upgrade Neon on each safekeeper, ` +
     'without deleting its pod (read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume). Only if you cannot upgrade, ' +
-    'give up those commits: connect to the compute, save its rows with pg_dump, and stop it. '
+    `give up those commits: connect to the compute, save its rows with pg_dump, and stop it. ${IF_DUMP_HANGS} `
   );
 }
 
@@ -315,5 +319,5 @@ function keepCompute(timelineId: TimelineId, pods: readonly PodStop[]): string {
  * names the timeline, and says that it is an exception.
  */
 function stopCompute(timelineId: TimelineId): string {
-  return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. `;
+  return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. ${IF_DUMP_HANGS} `;
 }
