@@ -357,6 +357,22 @@ const RESCUES: Readonly<Record<string, History>> = {
     },
   },
 
+  'a machine dies with the compute, the pageserver and two disks, without remote storage': {
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      for (const id of IDS) site.safekeeper(id).hasRemoteStorage = false;
+      await site.neon.upload();
+      await main.commits(20);
+      main.isWriting = false;
+      await sleep(1);
+      // The survivor has every row, but the restarted pageserver cannot show that.
+      await main.untilLevel();
+      await strike(site, [2, 3], () => Promise.all([main.kill(), crashPageserver(site)]));
+      await untilLost(site);
+      await rescue(site);
+    },
+  },
   'the pageserver crashes too, after a machine has died with the compute and two disks while the third lags': {
     needsOperator: true,
     async play(site) {
