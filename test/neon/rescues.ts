@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SPARE_SUFFIX, TAIL_SUFFIX } from '../../src/restore/quarantine.ts';
 import { parseLsn } from '../../src/domain/lsn.ts';
@@ -457,6 +458,29 @@ const RESCUES: Readonly<Record<string, History>> = {
       await restoreByHand(site);
       await rescue(site, '--delete-outdated');
       await expectSameCompute(site);
+    },
+  },
+
+  'two disks are lost, and the third has a garbled control file, without restore containers': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      const kubernetes = site.kubernetes!;
+      const damaged = site.safekeeper(1);
+      await rest(main);
+      await strike(site, [2, 3], () =>
+        writeFile(join(damaged.disk, neon.tenant, main.timeline, 'safekeeper.control'), 'garbage'.repeat(50)),
+      );
+      await untilLost(site);
+      // The command fails, because the rescue waits for a person.
+      await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
+      const { problem, command } = (await kubernetes.timelineObject(main.timeline)).status.rescue;
+      site.check(/Safekeeper 1 has a directory .* run the command in its data directory/.test(problem), problem);
+      await damaged.stop();
+      await run('advice', ['env', '-C', damaged.disk, 'sh', '-ec', command]);
+      await damaged.start();
+      await site.untilWhole();
     },
   },
 

@@ -34,13 +34,23 @@ type PullRefusal =
   | 'DonorStreamBroke'
   | 'TooFewAnswers';
 
+const EXISTS_ON_DISK = /exists on disk, but wasn't loaded/;
+
+/**
+ * Whether the message of a failed pull or creation says that the safekeeper has a directory of the timeline, which it has not loaded. That
+ * directory is a seal or a damaged replica.
+ */
+export function existsOnDisk(message: string): boolean {
+  return EXISTS_ON_DISK.test(message);
+}
+
 /**
  * Refusals are recognized by their messages, because their status depends on the version (a tombstone is 409, once
  * 500).
  */
 const REFUSALS: ReadonlyArray<readonly [PullRefusal, RegExp]> = [
   ['CreationInProgress', /creation (is )?in progress/i],
-  ['ExistsOnDisk', /exists on disk, but wasn't loaded/],
+  ['ExistsOnDisk', EXISTS_ON_DISK],
   ['NotMember', /is not (a )?member of it/],
   ['DonorHigherGeneration', /cannot pull timeline with generation \d+: .* already exists with generation \d+/],
   ['Deleted', /\bdeleted$/],

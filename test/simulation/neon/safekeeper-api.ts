@@ -119,9 +119,10 @@ export class SafekeeperApi {
     const { timeline_id, mconf, start_lsn, commit_lsn } = JSON.parse(body);
     const [timeline, membership] = [neon.timeline(timeline_id)!, parseMembership(mconf)];
     if (safekeeper.replica(timeline) !== undefined) return json(null);
-    if (safekeeper.hasTombstone(timeline, membership.generation)) return refusal(500, 'Timeline has been deleted');
+    const name = `Timeline ${TENANT_ID}/${timeline.id}`;
+    if (safekeeper.hasTombstone(timeline, membership.generation)) return refusal(500, `${name} has been deleted`);
     if (safekeeper.disk.has(timeline) || safekeeper.seals.has(timeline))
-      return refusal(500, 'Directory not empty (os error 39)');
+      return refusal(500, `${name} exists on disk, but wasn't loaded on startup`);
     safekeeper.install(timeline, seedReplica(0, parsePosition(start_lsn), parsePosition(commit_lsn), membership));
     return json(null);
   }

@@ -18,6 +18,7 @@ import { isUnderWay, mayCancel, type Rescue, shownPhaseOf } from '../../../domai
 import { isUnproven } from '../../../domain/rescue/source.ts';
 import type { RescueStep } from '../../../domain/rescue/steps.ts';
 import { beginRescue } from '../../../domain/rescue/transitions.ts';
+import { existsOnDisk } from '../../../safekeeper/http-api/pull-result.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed } from '../steps.ts';
@@ -294,8 +295,7 @@ async function attempt(
     // the status reports that once the phase has lasted too long.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
-    const isInTheWay =
-      (step.kind === 'Create' || step.kind === 'Exclude') && /not empty|already exists/i.test(error.message);
+    const isInTheWay = (step.kind === 'Create' || step.kind === 'Exclude') && existsOnDisk(error.message);
     if (!isInTheWay) return { step, rescue, obstacle: { kind: 'RequestFailed', failure } };
     if (!observed.cluster.mayRepair(step.id)) return { step, rescue, obstacle: inTheWay(observed, input, step.id) };
     learnSeal(observed, step.id);
