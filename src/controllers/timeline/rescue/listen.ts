@@ -1,7 +1,7 @@
+import type { Clock } from '../../../base/clock.ts';
 import { Failure } from '../../../base/failure.ts';
 import type { TenantTimelineId } from '../../../domain/ids.ts';
 import { COMPUTE_RECONNECT_MS } from '../../../domain/rescue/take-over.ts';
-import type { Clock } from '../../../base/clock.ts';
 import type { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 
 // Finds out whether a compute still runs, although no safekeeper lists it as connected.
