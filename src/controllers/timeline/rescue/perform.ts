@@ -24,7 +24,7 @@ export type Change = Exclude<
  * a Failure if the step fails.
  */
 export async function perform(observed: Observed, rescue: Rescue, step: Change, signal: AbortSignal): Promise<Rescue> {
-  const { timeline, observation } = observed;
+  const { timeline } = observed;
   const clientOf = (id: SafekeeperId) => clientIn(observed, id);
   const name = ({
     kind,
@@ -47,14 +47,7 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
       await uploadsOf(observed).reset(timeline.tenantId, rescue.checkpointTimeout, signal);
       return { ...rescue, checkpointTimeout: undefined };
     case 'Exclude':
-      if (step.seed !== undefined)
-        await clientOf(step.id).createTimeline({ timeline, ...seedSettings(step.seed) }, signal);
-      // Set the replica's membership generation to 0 first, so that the exclusion can use generation 0. A safekeeper accepts an exclusion
-      // only with at least the replica's generation. The tombstone then refuses every new replica whose generation is not higher than the
-      // exclusion's. So an exclusion with the replica's original generation would block the seed that the rescue creates next.
-      if ((statusOf(observation, step.id)?.membership.generation ?? 0) > 0)
-        await clientOf(step.id).overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
-      await clientOf(step.id).exclude(timeline, NO_MEMBERSHIP, signal);
+      await exclude(observed, step, signal);
       return rescue;
     case 'Create': {
       const settings = seedSettings(step.seed);
@@ -86,6 +79,19 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
       await Promise.all(step.ids.map((id) => clientOf(id).termBump(timeline, step.term, signal)));
       return rescue;
   }
+}
+
+/** Deletes a replica, and leaves a tombstone. */
+async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind: 'Exclude' }>, signal: AbortSignal) {
+  const { timeline, observation } = observed;
+  const client = clientIn(observed, id);
+  if (seed !== undefined) await client.createTimeline({ timeline, ...seedSettings(seed) }, signal);
+  // Set the replica's membership generation to 0 first, so that the exclusion can use generation 0. A safekeeper accepts an exclusion only
+  // with at least the replica's generation. The tombstone then refuses every new replica whose generation is not higher than the
+  // exclusion's. So an exclusion with the replica's original generation would block the seed that the rescue creates next.
+  if ((statusOf(observation, id)?.membership.generation ?? 0) > 0)
+    await client.overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
+  await client.exclude(timeline, NO_MEMBERSHIP, signal);
 }
 
 /**
