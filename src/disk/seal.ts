@@ -3,8 +3,8 @@ import { SEAL_FILE_NAME } from './data-directory.ts';
 import { ensureDirectory } from './durable.ts';
 import type { FileSystem } from './file-system.ts';
 
-// A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it, and cannot
-// rename a new replica onto it, whether a compute or a pull has made that.
+// A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it. And while the directory
+// exists, the safekeeper refuses to create or pull a replica of that timeline ("exists on disk, but wasn't loaded on startup").
 
 export async function isSeal(files: FileSystem, directory: string): Promise<boolean> {
   const entries = await files.list(directory).catch(() => []);
