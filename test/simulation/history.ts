@@ -235,6 +235,11 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     setup: () => ({ forgetsPrevious: true }),
     steps: () => ['outliveWithoutWal', 'rescue'],
   },
+  joinAfterLag: {
+    chance: 0.08,
+    suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
+    steps: () => ['joinAfterLag', 'calm'],
+  },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -5,7 +5,7 @@ import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
-import { ROUND_S } from './record.ts';
+import { ROUND_S, STORE_S } from './record.ts';
 import { rescueOf } from './truth.ts';
 
 /** A pageserver that has joined two histories has a corrupt database. Only a branch from before the join is sound. */
@@ -13,8 +13,8 @@ export class JoinChecks {
   private readonly world: World;
   private readonly pageserver: Pageserver;
   private readonly knowledge: Knowledge;
-  /** The pageserver's position in the last plan before a join. */
-  private readonly planned = new Map<Timeline, number>();
+  /** The pageserver's position before a join, if a plan has named it, or the operator could see for long that no replica reached it. */
+  private readonly noted = new Map<Timeline, number>();
   /** Timelines of which the operator knew that they had lost commits, while a replica had the WAL after the join. */
   private readonly suspected = new Set<Timeline>();
 
@@ -40,11 +40,14 @@ export class JoinChecks {
         (old) => commonLength(old, log) < Math.min(old.end, join!),
       );
     if (join === undefined && phase === 'Planned' && pageserverLsn !== undefined)
-      this.planned.set(timeline, parsePosition(pageserverLsn));
+      this.noted.set(timeline, parsePosition(pageserverLsn));
+    const isAhead = join === undefined && !pageserver.isDown && replicas.every(({ log }) => log.end < memory);
+    if (knowledge.watched(`${name} is behind the pageserver`, isAhead) > ROUND_S + STORE_S)
+      this.noted.set(timeline, memory);
     const shows =
       join !== undefined &&
       !pageserver.isDown &&
-      replicas.some(({ log }) => isNew(log) && (this.planned.get(timeline) === join || lacksKnown(log)));
+      replicas.some(({ log }) => isNew(log) && (this.noted.get(timeline) === join || lacksKnown(log)));
     if (knowledge.watched(`${name} shows a join`, shows) > ROUND_S) this.suspected.add(timeline);
 
     const isClaimed = join !== undefined && resources.saysSafe && phase !== 'Retired';

@@ -223,6 +223,33 @@ export const LOST_QUORUM_ACTIONS = {
     if (!isWatched) operator.start();
     return `all volumes go back, and a record of the next compute of ${timeline.name} begins at the pageserver's position`;
   },
+
+  /** Only the pageserver's position shows that the last replica lags. A compute starts on it, and the pageserver reads on. */
+  async joinAfterLag(world, { safekeeper, timeline, pick }) {
+    const { neon, pageserver, operator, inService } = world;
+    const { compute, members } = timeline;
+    const others = inService.filter((each) => each !== safekeeper && members.includes(each.id));
+    if (pageserver?.isDown !== false || compute === undefined || others.length !== 2) return;
+    compute.delayedTo = [safekeeper.id];
+    await world.pass(pick([2, 10]));
+    for (const each of neon.liveTimelines) each.compute = undefined;
+    for (const each of others) world.deletePod(each);
+    const areAway = pick([true, false]);
+    if (!areAway) for (const each of others) world.wipe(each);
+    neon.emit('fault');
+    await world.pass(2 * ROUND_S + STORE_S + 10);
+    const isWatched = pick([true, false, false]);
+    if (!isWatched) operator.kill();
+    if (areAway) for (const each of others) world.wipe(each);
+    neon.emit('fault');
+    pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
+    neon.startCompute(timeline);
+    await world.pass(pick([25, 40]));
+    if (pick([true, false])) timeline.compute = undefined;
+    if (pick([true, true, false])) pageserver.upload();
+    if (!isWatched) operator.start();
+    return `safekeeper ${safekeeper.id} lags, the others are lost, and a record of the next compute of ${timeline.name} begins at the pageserver's position`;
+  },
 } satisfies Actions;
 
 function write(timeline: Timeline, recordCount: number): void {
