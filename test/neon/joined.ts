@@ -92,7 +92,37 @@ function history(isWatched: boolean): History {
   };
 }
 
+/** Terms and positions look as they do before a join. Only the pageserver's commits show that there is one history. */
+async function returnWithUnseenTerm(site: Site): Promise<void> {
+  const { main } = site;
+  const kubernetes = site.kubernetes!;
+  const others = [site.safekeeper(1), site.safekeeper(2)];
+  await kubernetes.killOperator();
+  await site.safekeeper(3).stop();
+  await main.kill();
+  await main.start();
+  await main.commits(50);
+  await main.untilIngested();
+  await Promise.all([main.kill(), ...others.map((each) => each.stop())]);
+  await site.safekeeper(3).start();
+  await kubernetes.restartOperator();
+  await until('the owed LSN', async () => (await kubernetes.timelineObject(main.timeline))?.status?.baseline?.owedLsn);
+  await kubernetes.killOperator();
+  await Promise.all(others.map((each) => each.start()));
+  await main.start();
+  await main.commits();
+  await kubernetes.restartOperator();
+  await site.untilWhole();
+  const alarms = (await kubernetes.reasons()).filter((each) => /Hollow|QuorumLost|ReplicaLost/.test(each));
+  site.check(alarms.length === 0, `alarms: ${alarms.join()}`);
+}
+
 export const JOINED_HISTORIES: Readonly<Record<string, History>> = {
+  'two safekeepers return with the commits of a compute that the operator has never seen': {
+    needsOperator: true,
+    mode: 'Operator',
+    play: returnWithUnseenTerm,
+  },
   'rescue: the pageserver joins two histories': history(true),
   'rescue: the pageserver joins two histories while no operator runs': history(false),
 };

@@ -27,7 +27,7 @@ import { CreationBackoff } from './creation-backoff.ts';
 import type { PodSearch } from '../access/discovery/discover.ts';
 import type { Discovery } from '../access/discovery/pod-directory.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
-import { compareScans, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
+import { compareScans, hasSecondOutage, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
 import { Ownership } from '../../recovery/access/ownership.ts';
 import { PodWatch } from '../access/discovery/pod-watch.ts';
 import { Pageservers } from '../access/pageservers/pageservers.ts';
@@ -370,6 +370,7 @@ export class ClusterRuntime {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
     const { changed } = compareScans(this.inventory, now);
+    const mayHaveLostMajority = hasSecondOutage(this.inventory, now);
     const voided = this.timelines.follow(now, expected, this.ownership);
     this.trackings.followScan([...voided.contradicted, ...voided.stillContradicted], this.admission.isBusy);
     // Also detect restarts from the pods' statuses, because not every safekeeper reports when its process started.
@@ -377,7 +378,8 @@ export class ClusterRuntime {
     for (const record of renewed.length === 0 ? [] : this.timelines.values())
       if (!record.isStale && renewed.some((id) => record.involves(id)))
         record.invalidateVerdict(this.options.clock.monotonicMs());
-    if (this.lastScanAtMs === undefined || changed.length + renewed.length > 0) this.named?.positions.sweepSoon();
+    const mayHaveStarted = this.lastScanAtMs === undefined || changed.length + renewed.length > 0;
+    if (mayHaveStarted || mayHaveLostMajority) this.named?.positions.sweepSoon();
     this.lastScanAtMs = this.options.clock.wallTimeMs();
     return voided;
   }

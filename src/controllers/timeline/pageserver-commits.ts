@@ -4,7 +4,7 @@ import { limits } from '../../base/limits.ts';
 import { type CommitTime, continuityOf, type Join, type SharedCommit } from '../../domain/fingerprint.ts';
 import { type JoinProbe, searchJoin } from '../../domain/history/find-join.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
-import { possibleJoinsOf } from '../../domain/history/joined.ts';
+import { possibleJoinsOf, unseenForkOf } from '../../domain/history/joined.ts';
 import { hasWal, relate } from '../../domain/history/history.ts';
 import type { Holder } from '../../domain/history/windows.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -52,7 +52,7 @@ export async function withPageserverCommits(
   const { tracking } = context;
   if (ingested === undefined || !isHistoryInDoubt(context, observation)) {
     tracking.keepSharedCommits(undefined);
-    return observation;
+    return ingested === undefined ? untilPageserverIsRead(context, observation) : observation;
   }
   const [before, found] = [tracking.sharedCommits, new Map<string, SharedCommit>()];
   const compared = new Map(observation);
@@ -80,8 +80,29 @@ export async function withPageserverCommits(
 }
 
 /**
+ * Treats a replica that may have replaced owed commits (`unseenForkOf`) as if its safekeeper had not responded, until the operator has asked
+ * the pageserver for its position. This matters in the first moments of an operator process. The replica would otherwise extend the
+ * baseline, and nothing would show any more that its WAL has to be compared.
+ */
+function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
+  const { baseline } = record.positions;
+  const positions = cluster.pageservers?.positions;
+  const doubted = answersOf(observation).filter(({ status }) => unseenForkOf(baseline, status) !== undefined);
+  if (positions === undefined || doubted.length === 0) return observation;
+  const reading = positions.read(timeline);
+  if (reading !== undefined && reading.answer.kind !== 'Position') return observation;
+  // A position that has arrived while the replicas were read is of no use yet, because it has to be read before the replicas.
+  if (reading === undefined) positions.read(timeline, () => cluster.enqueue(record, 'user'));
+  else cluster.enqueue(record, 'user');
+  const answer = { kind: 'Unknown', problem: "its WAL has not been compared with the pageserver's yet" } as const;
+  return new Map(
+    [...observation].map(([id, each]) => [id, doubted.some((holder) => holder.id === id) ? { ...each, answer } : each]),
+  );
+}
+
+/**
  * Whether the replicas' commits have to be compared with the pageserver's commits. They are compared during a rescue, and as soon as the
- * operator sees two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up the history
+ * operator sees or suspects two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up the history
  * that the pageserver has.
  */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
@@ -90,7 +111,9 @@ function isHistoryInDoubt(context: ReconcileContext, observation: Observation): 
   if (baseline === undefined) return false;
   return (
     baseline.conflict !== undefined ||
-    answersOf(observation).some((each) => relate(baseline, each.status).kind === 'Other')
+    answersOf(observation).some(
+      ({ status }) => relate(baseline, status).kind === 'Other' || unseenForkOf(baseline, status) !== undefined,
+    )
   );
 }
 

@@ -29,6 +29,7 @@ export function plan(observed: Observed): Decision {
     sources: memberSources(observed),
     policy: observed.settings,
     ingested: observed.ingested,
+    hasPageservers: cluster.pageservers !== undefined,
     decisions: pendingDecisions(observed),
     failed: tracking.failed,
     futileRestarts: [...sealsOf(observed).keys()].filter((id) => isRestartInVain(observed, id)),

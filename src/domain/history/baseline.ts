@@ -71,7 +71,7 @@ export interface Baseline extends History {
   /**
    * A committed LSN after `endLsn` that no reported replica reaches, such as the pageserver's position. It is stored while some members are
    * unreachable or have lost their replica, so that their WAL can be compared with it if they return with a replica. Cleared once a replica
-   * reaches the LSN.
+   * reaches the LSN, unless that replica may have other WAL there.
    */
   readonly owedLsn?: Lsn | undefined;
   /**

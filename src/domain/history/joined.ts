@@ -18,19 +18,25 @@ import type { Ingested } from './ingested.ts';
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
-  // The operator may not have seen the last commits of the old history, so a log can fit the baseline and still diverge. Say that the
-  // baseline ends at 0/300, and the pageserver had reached 0/400 (`reachedLsn`). If a new term of the log begins at 0/300, that term has
-  // replaced WAL which the pageserver had read.
-  const reachedLsn = maxLsn(ingested.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
-  const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
   const forks = [
     ...(baseline === undefined ? [] : storedForksOf(baseline, log)),
     relation?.kind === 'Other' ? relation.sharedLsn : undefined,
-    log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn,
+    unseenForkOf(baseline, log, ingested),
     baseline === undefined || ingested.shortfall === undefined ? undefined : uncheckedTwinOf(baseline, log),
   ];
   const readable = forks.flatMap((lsn) => (lsn === undefined ? [] : maxLsn(lsn, log.timelineStartLsn)));
   return [...new Set(readable)].sort((one, other) => Number(one - other));
+}
+
+/**
+ * The LSN at which the log may diverge from commits that no replica has shown the operator. Such a log fits the baseline. Say that the
+ * baseline ends at 0/300, and the pageserver had reached 0/400 when no replica did. If the log has a term that is new to the baseline, and
+ * that begins at 0/300, that term may have replaced the WAL up to 0/400. Or it wrote that WAL, and the operator has missed its election.
+ */
+export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn | undefined {
+  const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
+  const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
+  return log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn;
 }
 
 /**

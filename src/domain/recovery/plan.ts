@@ -39,6 +39,8 @@ export interface PlanInput {
   readonly committedLsn: Lsn;
   /** The pageserver's position, read before the observation; undefined when it is not known. */
   readonly ingested?: Ingested | undefined;
+  /** Whether `spec.pageservers` is set, so that an unknown `ingested` can still become known. */
+  readonly hasPageservers?: boolean;
   readonly sources: MemberSources;
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;

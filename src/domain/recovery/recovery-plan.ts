@@ -161,7 +161,8 @@ function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const judge = (records: typeof recorded) => {
     const byPeers = stillHollow(input, judgeReplicas(members.all, observation, records, evidence));
     const byHistory = judgeByBaseline(baseline, byPeers, members.sets[0] ?? []);
-    return judgeByElection(baseline, judgeByPageserver(ingested, judgeByShortfall(ingested, records, byHistory)));
+    const byShortfall = judgeByShortfall(baseline, ingested, records, byHistory);
+    return judgeByElection(baseline, judgeByPageserver(ingested, byShortfall));
   };
   const replicas = judge(recorded);
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;

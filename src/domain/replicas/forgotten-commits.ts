@@ -7,6 +7,7 @@ import type { Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { type Baseline, baselineFrom } from '../history/baseline.ts';
 import { relate } from '../history/history.ts';
+import { unseenForkOf } from '../history/joined.ts';
 import type { Replica } from './replica-state.ts';
 
 // Remembers commits that the pageserver has and that all replicas lack ("The pageserver's position" in docs/internals/histories.md).
@@ -20,26 +21,28 @@ import type { Replica } from './replica-state.ts';
  * pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum.
  */
 export function findOwedLsn(
-  { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
+  { baseline, ingested, hasPageservers = false }: Pick<PlanInput, 'baseline' | 'ingested' | 'hasPageservers'>,
   members: Members,
   replicas: readonly Replica[],
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // While the pageserver's position is unknown, do not raise the stored owed LSN. Raising it would make the replicas hollow until a rescue,
-  // and no rescue can run without the pageserver's position.
-  const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
+  // Without `spec.pageservers`, do not raise the stored owed LSN. Raising it would make the replicas hollow until a rescue, and that rescue
+  // could not run. Do raise it if a pageserver merely has not responded yet, because a waiting compute starts as soon as that pageserver is
+  // back, and overwrites the lost commits before the operator has read the pageserver's position.
+  const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
 }
 
 /**
  * The furthest commit that the replica knows of: the higher of its `commitLsn` and its `peerHorizonLsn`. `peerHorizonLsn` can be the higher
- * one, because the storage broker tells even a rolled-back replica how far all members once were. While a compute is connected, only
- * `commitLsn` counts, because the compute will send the replica the missing WAL.
+ * one, because the storage broker tells even a rolled-back replica how far all members once were. While a compute is streaming, only
+ * `commitLsn` counts, because the compute will send the replica the missing WAL. A compute that is merely connected may be a new one, which
+ * lacks that WAL.
  */
-export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
-  return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
+export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatus): Lsn {
+  return compute === 'Streaming' ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /**
@@ -51,7 +54,11 @@ export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStat
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnyUnseen ? shownLsn : INVALID_LSN);
-  const owedLsn = !isContested(known) && isBeyondAll(furthest, known, replicas) ? furthest : undefined;
+  // A hollow replica that may have other WAL in place of the owed commits does not count as reaching the LSN.
+  const counted = replicas.filter(
+    ({ state, status }) => state !== 'Hollow' || status === undefined || unseenForkOf(known, status) === undefined,
+  );
+  const owedLsn = !isContested(known) && isBeyondAll(furthest, known, counted) ? furthest : undefined;
   return owedLsn === known.owedLsn ? known : { ...known, owedLsn };
 }
 

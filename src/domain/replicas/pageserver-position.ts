@@ -1,5 +1,7 @@
+import type { Baseline } from '../history/baseline.ts';
 import { PAGE_HEADER_BYTES_MAX } from '../history/history.ts';
 import { differsFromPageserver, hasTakenCommit, type Ingested } from '../history/ingested.ts';
+import { unseenForkOf } from '../history/joined.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
@@ -62,20 +64,37 @@ export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined)
 }
 
 /**
+ * Whether the replica has to count as hollow, because an election that the operator has not seen may have replaced commits (`unseenForkOf`).
+ * Only the pageserver's last commit can tell. If that commit could not be compared, the replica is hollow only if the timeline is already
+ * known to have lost its quorum (`shortfall`). Otherwise the members were merely unreachable, and probably have their original WAL.
+ */
+function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undefined, ingested: Ingested | undefined) {
+  if (status === undefined || baseline === undefined || unseenForkOf(baseline, status, ingested) === undefined)
+    return false;
+  return ingested?.shortfall === undefined ? differsFromPageserver(status) : status.sharedCommit?.continuity !== 'Yes';
+}
+
+/**
  * If a compute has sent a witness its lost WAL again, marks that witness as hollow until the new WAL is proven to continue the pageserver's
  * WAL.
  */
 export function judgeByShortfall(
+  baseline: Baseline | undefined,
   ingested: Ingested | undefined,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   replicas: readonly Replica[],
 ): readonly Replica[] {
-  const message = 'a compute has sent this replica WAL again, but the pageserver has read none of it';
-  return replicas.map((replica) =>
-    isWitness(replica) && (awaitsPageserver(replica, recorded, ingested) || mayHideJoin(replica, ingested))
-      ? { ...replica, state: 'Hollow', message }
-      : replica,
-  );
+  const whyHollow = (replica: Replica) => {
+    if (awaitsPageserver(replica, recorded, ingested) || mayHideJoin(replica, ingested))
+      return 'a compute has sent this replica WAL again, but the pageserver has read none of it';
+    return mayReplaceUnseenCommits(replica, baseline, ingested)
+      ? "a new compute may have overwritten commits on this replica: its WAL is not proven to be the pageserver's"
+      : undefined;
+  };
+  return replicas.map((replica) => {
+    const message = isWitness(replica) ? whyHollow(replica) : undefined;
+    return message === undefined ? replica : { ...replica, state: 'Hollow', message };
+  });
 }
 
 /**

@@ -199,6 +199,15 @@ export function compareScans(
   return { changed, restarted };
 }
 
+/**
+ * Whether a safekeeper has stopped responding since the scan `before`, and is not the only unreachable one. Timelines may then have lost their
+ * majority.
+ */
+export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
+  const down = [...now.views.values()].filter(({ state }) => state.kind === 'Unreachable');
+  return down.length > 1 && down.some(({ id }) => before.views.get(id)?.state.kind !== 'Unreachable');
+}
+
 /** How soon a safekeeper that has just become unreachable is scanned again. The delay is short, because it is probably restarting. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;

@@ -205,7 +205,8 @@ export class Positions {
   /**
    * Schedules a new read of the pageservers' positions in all tenants. Call it when a safekeeper may have just started. The safekeeper's
    * disk may have been rolled back to a snapshot while the safekeeper was stopped. Comparing the replicas with the pageservers' positions
-   * can reveal such a rollback.
+   * can reveal such a rollback. Also call it when a majority of safekeepers may have stopped. If they return without their disks, a compute
+   * can overwrite the last commits at once, so the operator has to know beforehand how far those commits went.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
