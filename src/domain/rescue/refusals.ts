@@ -40,6 +40,11 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     )
   )
     return 'WalBehindGap';
+  // The search of remote storage and the wait for a compute both need a seed, and a seed never replaces usable WAL after its LSN. So refuse
+  // if every member has such WAL. The plan has not chosen any of it for the pageserver to read, for example because it is damaged.
+  const canTakeSeed = ({ id, status }: Replica) =>
+    !plan.absent.includes(id) && (status === undefined || !isBeyond(status, plan, baseline));
+  if (!replicas.some(canTakeSeed)) return 'WalBehindGap';
   const needsExclusion = ({ id, status }: Replica) =>
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';

@@ -462,6 +462,15 @@ describe('a damaged replica with more WAL than the pageserver', () => {
     expect(planOf(answers, { remoteLsn: 5_000n, managed: [] })).toMatchObject({ source: undefined });
   });
 
+  test.each([
+    ['remote storage', { remoteLsn: 5_000n }],
+    ['another shard', { pageserver: position(1_000n, { highestLsn: 1_200n }) }],
+  ])('on every member leaves no place for a seed, although %s has as much WAL', (_name, changes) => {
+    const unread = tail({ commitLsn: 1_100 });
+    const answers = { 1: unread, 2: unread, 3: unread };
+    expect(planOf(answers, { ...damaged(answers, 1, 2, 3), ...changes }).refusal).toBe('WalBehindGap');
+  });
+
   test('is not preferred to an intact survivor', () => {
     expect(planOf({ 1: at(1_000), 2: LOST, 3: tail() })).toMatchObject({ survivor: 1n, source: undefined });
   });
