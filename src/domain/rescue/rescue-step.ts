@@ -12,7 +12,7 @@ import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
 import { hasTwoHistories } from '../history/baseline.ts';
 import { isRelay } from '../history/history.ts';
 import type { RescueStep } from './steps.ts';
-import { findCompute, resume } from './take-over.ts';
+import { areSeedsMajority, findCompute, resume } from './take-over.ts';
 import { abandon, enter, retire, save } from './transitions.ts';
 
 // Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step is derived only from the current
@@ -105,10 +105,11 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 
 /**
  * Reopens a finished rescue if the compute from before the loss connects to the seeds. That can happen long after the rescue has ended,
- * because a compute may cache the safekeepers' old addresses.
+ * because a compute may cache the safekeepers' old addresses. The rescue stays finished if a majority of the seeds is gone. That is a new
+ * loss, which needs a new decision, because a compute may have committed on the lost seeds.
  */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
-  return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
+  return awaitsCompute(rescue) && areSeedsMajority(input, rescue) && findCompute(input, rescue) !== undefined
     ? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed, startedMs: input.wallTimeMs })
     : undefined;
 }

@@ -212,18 +212,15 @@ function stateOf(verdict: Verdict | undefined): ComputeState | undefined {
  * that were lost are not created again without a new decision, because a compute may have committed on them.
  */
 export function requireQuorum(input: RescueInput, rescue: PageserverRescue): RescueStep | undefined {
-  const { members, ingested } = input;
+  const { ingested } = input;
   const seeded = seededOf(input, rescue);
   const isReached = seeded.some(({ status }) => ingested === undefined || reachesPageserver(status, ingested));
-  if (
-    isReached &&
-    areMajority(
-      seeded.map(({ id }) => id),
-      members.sets,
-    )
-  )
-    return undefined;
-  return waitOrAbandon(input, rescue);
+  return isReached && areSeedsMajority(input, rescue) ? undefined : waitOrAbandon(input, rescue);
+}
+
+export function areSeedsMajority(input: RescueInput, rescue: PageserverRescue): boolean {
+  const ids = seededOf(input, rescue).map(({ id }) => id);
+  return areMajority(ids, input.members.sets);
 }
 
 /**
