@@ -212,11 +212,15 @@ function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: Re
   );
 }
 
-function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTerm }: RescueEntry) {
+function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTerm, survivor }: RescueEntry) {
   const pods = restarts.length === 1 ? 'the pod of' : 'the pods of';
   return [
     foreignTerm !== undefined &&
       'a compute that has started on outdated replicas cannot go on, and may crash during the rescue: if you need its new rows, save them with pg_dump first',
+    // Copying the survivor raises a fence, which makes that compute hold an election with whichever replicas are left.
+    foreignTerm !== undefined &&
+      survivor !== undefined &&
+      'stop that compute before the rescue, despite the advice to keep computes running; it is the one that has started since the loss',
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     restarts.length > 0 &&

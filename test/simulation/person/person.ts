@@ -166,7 +166,19 @@ export class Person {
   }
 
   private run(line: string): Promise<Result> {
-    return runCommand(this.world, this.terminal, line, (text) => this.checks.noteWarning(text));
+    return runCommand(this.world, this.terminal, line, (text) => {
+      this.checks.noteWarning(text);
+      if (text.includes('stop that compute before the rescue')) this.stopForeignComputes(text);
+    });
+  }
+
+  /** A person knows which compute has started since the loss. Here its term stands in for that knowledge. */
+  private stopForeignComputes(plans: string): void {
+    for (const timeline of this.world.neon.liveTimelines) {
+      const { survivor, foreignTerm } = rescueOf(this.world, timeline) ?? {};
+      const isMeant = plans.includes(timeline.id) && survivor !== undefined && foreignTerm !== undefined;
+      if (isMeant && timeline.compute?.leader?.term === Number(foreignTerm)) timeline.compute = undefined;
+    }
   }
 
   private get isRescueUnderWay(): boolean {
