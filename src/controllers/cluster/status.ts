@@ -242,7 +242,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const {
     quorumLostCount,
     commitsWaitingCount,
-    counts: { unavailable },
+    counts: { unavailable, total, redundant, degraded },
   } = census;
   const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
   const lost: Condition = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost', message };
@@ -250,9 +250,9 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // A count of zero timelines proves nothing while a safekeeper cannot be read. It may have the last replicas of timelines that the
-  // operator has never seen.
-  const isUnread = census.counts.total === 0 && !census.areAllUp;
+  // While a safekeeper cannot be read, an unread timeline may lack its majority. A count of zero timelines proves nothing then either,
+  // because that safekeeper may have the last replicas of timelines that the operator has never seen.
+  const isUnread = !census.areAllUp && (total === 0 || redundant + degraded < total);
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];
   const waiting = {
