@@ -245,9 +245,8 @@ function waits(facts: ClusterFacts, context: ViewContext): Found[] {
 /** The advice for a timeline stands in its object. */
 function lacksObjects({ cluster, groups }: ClusterFacts): boolean {
   const unshown = (cluster.status?.timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson));
-  return (
-    cluster.spec.inventory?.timelines === 'None' && (unshown > 0 || (groups.length === 0 && waitsForFence(cluster)))
-  );
+  const isWaitUnshown = waitsForFence(cluster) && !groups.some(({ reason }) => reason === 'WaitingForCompute');
+  return cluster.spec.inventory?.timelines === 'None' && (unshown > 0 || isWaitUnshown);
 }
 
 function waitsForFence({ spec, status }: SafekeeperCluster): boolean {
