@@ -80,8 +80,8 @@ export async function withPageserverCommits(
 }
 
 /**
- * Treats a replica that may have replaced owed commits (`unseenForkOf`) as if its safekeeper had not responded, until the operator has asked
- * the pageserver for its position. This matters in the first moments of an operator process. The replica would otherwise extend the
+ * Treats a replica that may have replaced owed commits (`unseenForkOf`) as if its safekeeper had not responded, until the operator has
+ * asked the pageserver for its position. This matters in the first moments of an operator process. The replica would otherwise extend the
  * baseline, and nothing would show any more that its WAL has to be compared.
  */
 function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
@@ -102,8 +102,8 @@ function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, 
 
 /**
  * Whether the replicas' commits have to be compared with the pageserver's commits. They are compared during a rescue, and as soon as the
- * operator sees or suspects two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up the history
- * that the pageserver has.
+ * operator sees or suspects two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up
+ * the history that the pageserver has.
  */
 function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
   if (hasOpenRescue(context)) return true;

@@ -11,6 +11,8 @@ import type { Ingested } from './ingested.ts';
 // the pageserver continues with that record. It has then *joined* two histories: it has the old WAL up to 0/400, and the new WAL from there
 // on. The database is corrupt.
 
+const SEARCHED_ELECTIONS_MAX = 4;
+
 /**
  * The LSNs at which to search for a join, lowest first. At each of them, the log may diverge from an old history that the pageserver had
  * already read past that LSN (0/300 in the example above). A search is needed because the pageserver's last commit matches the log even
@@ -22,6 +24,7 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
     ...(baseline === undefined ? [] : storedForksOf(baseline, log)),
     relation?.kind === 'Other' ? relation.sharedLsn : undefined,
     unseenForkOf(baseline, log, ingested),
+    ...electionsInConflict(baseline, log),
     baseline === undefined || ingested.shortfall === undefined ? undefined : uncheckedTwinOf(baseline, log),
   ];
   const readable = forks.flatMap((lsn) => (lsn === undefined ? [] : maxLsn(lsn, log.timelineStartLsn)));
@@ -37,6 +40,15 @@ export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
   const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
   return log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn;
+}
+
+/**
+ * The baseline does not advance during a conflict, so it would not show a further rollback. Each election since the conflict's fork may
+ * therefore have begun yet another history. Only the latest few are returned, because each costs a search.
+ */
+function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] }: Log): Lsn[] {
+  if (baseline?.conflict === undefined) return [];
+  return termHistory.flatMap(({ lsn }) => (lsn > baseline.endLsn ? lsn : [])).slice(-SEARCHED_ELECTIONS_MAX);
 }
 
 /**

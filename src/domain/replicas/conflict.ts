@@ -226,14 +226,14 @@ export function followConflict(
  * - Keep the history that has the pageserver's last commit.
  * - Keep the history that ends at the pageserver's position, because a pageserver reads all WAL that it can get.
  * If neither rule decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on
- * from the pageserver's data.
+ * from the pageserver's data. Nothing is chosen if the pageserver has joined two histories, because neither can go on.
  */
 export function proposeHistory(
   known: Baseline | undefined,
   logs: readonly ReplicaStatus[],
   pageserver: Ingested,
 ): Baseline | undefined {
-  if (known?.conflict === undefined) return known;
+  if (known?.conflict === undefined || known.joinedLsn !== undefined) return known;
   const { highestLsn } = pageserver;
   const forkLsn = known.endLsn;
   const sides = sidesOf(known, logs);

@@ -27,7 +27,7 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Without `spec.pageservers`, do not raise the stored owed LSN. Raising it would make the replicas hollow until a rescue, and that rescue
+  // Without `spec.pageservers`, do not raise the stored owed LSN. That would make the replicas hollow until a rescue, and that rescue
   // could not run. Do raise it if a pageserver merely has not responded yet, because a waiting compute starts as soon as that pageserver is
   // back, and overwrites the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];

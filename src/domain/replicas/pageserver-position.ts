@@ -64,7 +64,7 @@ export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined)
 }
 
 /**
- * Whether the replica has to count as hollow, because an election that the operator has not seen may have replaced commits (`unseenForkOf`).
+ * Whether the replica is hollow because a compute whose election the operator has missed may have replaced commits (`unseenForkOf`).
  * Only the pageserver's last commit can tell. If that commit could not be compared, the replica is hollow only if the timeline is already
  * known to have lost its quorum (`shortfall`). Otherwise the members were merely unreachable, and probably have their original WAL.
  */

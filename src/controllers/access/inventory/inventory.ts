@@ -200,8 +200,8 @@ export function compareScans(
 }
 
 /**
- * Whether a safekeeper has stopped responding since the scan `before`, and is not the only unreachable one. Timelines may then have lost their
- * majority.
+ * Whether a safekeeper has stopped responding since the scan `before`, and is not the only unreachable one. Timelines may then have lost
+ * their majority.
  */
 export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
   const down = [...now.views.values()].filter(({ state }) => state.kind === 'Unreachable');
