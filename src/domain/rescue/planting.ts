@@ -82,6 +82,22 @@ export function keepComputesAway(scene: Scene): RescueStep | undefined {
   return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
 }
 
+/**
+ * Deletes an empty replica at the pageserver's position, which a compute or an earlier rescue has created, before `restore` searches remote
+ * storage. Such a replica looks like the seed that `restore` creates when it has found no WAL, so the search would count as done. The
+ * replica stays if a connected compute could start on it.
+ */
+export function clearForProbe({ rescue, replicas, position }: Scene): RescueStep | undefined {
+  if (!rescue.readsPartialSegments) return undefined;
+  const empty = replicas.find(
+    ({ status }) =>
+      status.timelineStartLsn === position.lowestLsn &&
+      status.flushLsn === position.lowestLsn &&
+      (status.computes === 0 || !position.isStartable),
+  );
+  return empty === undefined ? undefined : { kind: 'Exclude', id: empty.id };
+}
+
 export function isProbedByRestore({ phase, readsPartialSegments }: Reseeding): boolean {
   return phase === 'Probing' && readsPartialSegments;
 }

@@ -14,7 +14,15 @@ import { COMPUTE_RECONNECT_MS, learnWriter } from './take-over.ts';
 import { abandon, copyInstead, enter, returnToUpload, save, skipRemoteWal } from './transitions.ts';
 import type { Reseeding, Scene } from './scene.ts';
 import type { Holder } from '../history/windows.ts';
-import { inPlantingOrder, inAnyOrder, keepComputesAway, isProbedByRestore, nextPlanting, plant } from './planting.ts';
+import {
+  clearForProbe,
+  inPlantingOrder,
+  inAnyOrder,
+  keepComputesAway,
+  isProbedByRestore,
+  nextPlanting,
+  plant,
+} from './planting.ts';
 import { followCompute, followNewWal, awaitRefill, unlessRefusedByRestore, yieldToQuorum } from './new-wal.ts';
 
 // The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
@@ -48,7 +56,7 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (!isSaved(scene)) return forceUpload(scene);
   if (isRemoteWalForeign({ ...input, replicas: scene.replicas }, rescue, lsn)) return skipRemoteWal(rescue);
-  return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Probing', lsn });
+  return awaitRefill(scene) ?? clearForProbe(scene) ?? enter(input, rescue, { phase: 'Probing', lsn });
 });
 
 /**
