@@ -1,6 +1,7 @@
 import type { Members } from '../members/members.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { relate } from '../history/history.ts';
+import { unseenForkOf } from '../history/joined.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
@@ -55,7 +56,11 @@ export function planUnfencedCopy(
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
   if (unproven.length === 0) {
-    const hasAll = ({ status }: Witness) => baseline === undefined || relate(baseline, status).kind === 'Extension';
+    // The compute may have started on outdated replicas, and overwritten commits that the operator knows only as owed. `restore` cannot
+    // ask the pageserver about that.
+    const hasAll = ({ status }: Witness) =>
+      baseline === undefined ||
+      (relate(baseline, status).kind === 'Extension' && unseenForkOf(baseline, status) === undefined);
     return survivors.every(hasAll) ? 'Copy' : undefined;
   }
   return {
