@@ -105,11 +105,13 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 
 /**
  * Reopens a finished rescue if the compute from before the loss connects to the seeds. That can happen long after the rescue has ended,
- * because a compute may cache the safekeepers' old addresses. The rescue stays finished if a majority of the seeds is gone. That is a new
- * loss, which needs a new decision, because a compute may have committed on the lost seeds.
+ * because a compute may cache the safekeepers' old addresses. The rescue stays finished after a new loss, which needs a new decision: if a
+ * majority of the seeds is gone, or if the seeds are empty again although a compute has committed on them.
  */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
-  return awaitsCompute(rescue) && areSeedsMajority(input, rescue) && findCompute(input, rescue) !== undefined
+  const isUnwritten = (input.baseline?.endLsn ?? rescue.lsn) <= rescue.lsn;
+  const mayGoOn = awaitsCompute(rescue) && isUnwritten && areSeedsMajority(input, rescue);
+  return mayGoOn && findCompute(input, rescue) !== undefined
     ? enter(input, rescue, { phase: 'Resuming', isReplayed: rescue.isReplayed, startedMs: input.wallTimeMs })
     : undefined;
 }
