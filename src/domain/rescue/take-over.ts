@@ -161,10 +161,10 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   const canCatchUp = verdict === 'Resumed' && statuses.some(({ commitLsn }) => commitLsn >= pageserver.highestLsn);
   if (!isLevel) return canCatchUp ? { kind: 'Wait', on: 'Ingest' } : { kind: 'Refuse', refusal: 'ShardsDiffer' };
   const appending = enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
-  if (compute !== 'Stuck' && compute !== 'Foreign') return appending;
-  // Do not enter `Appending` while a compute runs that sends no WAL (`Stuck`), or that started on outdated replicas (`Foreign`). The WAL
-  // record that the rescue writes in that phase would make the compute panic and lose its cache, which may have the only copy of the newest
-  // rows. A seed hardly ever lists such a compute, so a seed without a connection does not prove that the compute has stopped.
+  if (rescue.compute === undefined) return appending;
+  // Do not enter `Appending` while a compute from before the seeds runs, whether it sends no WAL or has started on outdated replicas. The
+  // WAL record that the rescue writes in that phase would make the compute panic and lose its cache, which may have the only copy of the
+  // newest rows. A seed hardly ever lists such a compute, so a seed without a connection does not prove that the compute has stopped.
   if (statuses.some(({ computes }) => computes > 0)) return { kind: 'Refuse', refusal: 'NoPreviousRecord' };
   const ids = seededOf(input, rescue).map(({ id }) => id);
   return requireQuorum(input, rescue) ?? { kind: 'ListenForCompute', ids, ifSilent: appending.rescue };
