@@ -1,4 +1,5 @@
 import { hasWal } from '../history/history.ts';
+import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
@@ -59,7 +60,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   const input = withoutMixedStorage(given);
   const joinedLsn = input.baseline?.joinedLsn;
   if (joinedLsn !== undefined) return planAfterJoin(input, joinedLsn, salt);
-  const { replicas, pageserver, remoteLsn, managed, baseline } = input;
+  const { replicas, pageserver, remoteLsn, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
   const foreignTerm = knownForeignTerm(input, earlier?.foreignTerm);
   const committedLsn = furthestCommit(input, foreignTerm, earlier);
@@ -80,9 +81,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
     foreignTerm,
     replacedBytes,
     absent: replicas.flatMap((replica) => (isAbsent(replica) ? replica.id : [])),
-    deletes: replicas.flatMap(({ id, status }) =>
-      survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
-    ),
+    deletes: survivor === undefined ? replicasToDelete(input) : [],
   };
   const refusal = refusalOf(input, plan);
   const bound = withoutGrowingLoss(plan, refusal, baseline);
@@ -116,6 +115,19 @@ function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): Rescue
   };
   const refusal = refusalOfPageserver(pageserver) ?? 'HistoriesJoined';
   return { ...plan, ...identify(input, withoutGrowingLoss(plan, refusal, baseline), salt), refusal };
+}
+
+/**
+ * The members whose replica a rescue with seeds has to delete, because no `restore` can move it to quarantine. Deleting an empty replica
+ * needs no consent. But beside a replica with WAL, an empty one is listed too if a compute has connected to it, because that compute may
+ * copy the outdated WAL there at any moment.
+ */
+function replicasToDelete({ replicas, managed }: RescueInput): SafekeeperId[] {
+  const logs = replicas.flatMap(({ id, status }) =>
+    status === undefined || managed.includes(id) ? [] : { id, status },
+  );
+  if (!logs.some(({ status }) => hasWal(status))) return [];
+  return logs.flatMap(({ id, status }) => (hasWal(status) || status.hasMetCompute === true ? id : []));
 }
 
 function withoutMixedStorage(input: RescueInput): RescueInput {

@@ -256,6 +256,13 @@ test.each<[string, Answers, object]>([
   expect(found.needsNobody).toBe(false);
 });
 
+test('an empty replica that a compute may refill with outdated WAL is deleted with the same consent', () => {
+  const empty = changed(at(0), { hasMetCompute: true });
+  const deletesOf = (second: Answers[2]) => situation({ 1: empty, 2: second, 3: LOST }, { managed: [] }).plan.deletes;
+  expect(deletesOf(at(800))).toEqual([1n, 2n]);
+  expect(deletesOf(LOST)).toEqual([]);
+});
+
 test('a decision names all that the plan gives up, and fits no plan that loses more', () => {
   const answers = { 1: at(800), 2: LOST, 3: SILENT };
   const { plan } = situation(answers, { managed: [] });
