@@ -33,9 +33,8 @@ export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep |
     resetStart(input) ??
     interrupt(input, rescue) ??
     unlessInVain(input, rescue, stepOfPhase(input, rescue));
-  return (
-    resetSetting(rescue, step) ?? retireIfGivenUp(input, rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? step
-  );
+  const next = retireIfGivenUp(input, rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? step;
+  return resetSetting(rescue, next) ?? next;
 }
 
 function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined {

@@ -95,6 +95,15 @@ test("the tenant's setting is put back while the rescue waits for anything but t
   });
 });
 
+test("the tenant's setting is put back before a timeline is retired in the middle of an upload", () => {
+  const overlong = { id: 'abc', startedMs: WALL_MS - 3_600_000 };
+  const changes = { pageserver: position(1_000n, { isUploaded: false }), decision: { id: 'abc', order: 'Retire' } };
+  expect(stepAt(ALL_LOST, { ...overlong, checkpointTimeout: '9m' }, changes)).toEqual({
+    kind: 'ResetCheckpointTimeout',
+  });
+  expect(stepAt(ALL_LOST, overlong, changes)).toMatchObject({ rescue: { phase: 'Retired' } });
+});
+
 test('the moment of its election does not prove that a compute has made up for a known loss', () => {
   const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
   const ended = (compute?: string) =>
