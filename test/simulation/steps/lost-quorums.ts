@@ -215,11 +215,7 @@ export const LOST_QUORUM_ACTIONS = {
     for (const each of inService) world.rollBack(each);
     neon.emit('fault');
     await world.pass(pick([0, ROUND_S]));
-    pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
-    neon.startCompute(timeline);
-    await world.pass(pick([25, 40]));
-    if (pick([true, false])) timeline.compute = undefined;
-    if (pick([true, true, false])) pageserver.upload();
+    await writeJoiningHistory(world, timeline, pick);
     if (!isWatched) operator.start();
     return `all volumes go back, and a record of the next compute of ${timeline.name} begins at the pageserver's position`;
   },
@@ -242,15 +238,21 @@ export const LOST_QUORUM_ACTIONS = {
     if (!isWatched) operator.kill();
     if (areAway) for (const each of others) world.wipe(each);
     neon.emit('fault');
-    pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
-    neon.startCompute(timeline);
-    await world.pass(pick([25, 40]));
-    if (pick([true, false])) timeline.compute = undefined;
-    if (pick([true, true, false])) pageserver.upload();
+    await writeJoiningHistory(world, timeline, pick);
     if (!isWatched) operator.start();
     return `safekeeper ${safekeeper.id} lags, the others are lost, and a record of the next compute of ${timeline.name} begins at the pageserver's position`;
   },
 } satisfies Actions;
+
+/** A new compute writes WAL in which a record begins exactly at the pageserver's position. */
+async function writeJoiningHistory(world: World, timeline: Timeline, pick: Target['pick']): Promise<void> {
+  const pageserver = world.pageserver!;
+  pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
+  world.neon.startCompute(timeline);
+  await world.pass(pick([25, 40]));
+  if (pick([true, false])) timeline.compute = undefined;
+  if (pick([true, true, false])) pageserver.upload();
+}
 
 function write(timeline: Timeline, recordCount: number): void {
   for (let count = 0; count < recordCount; count++) timeline.compute?.advance();
