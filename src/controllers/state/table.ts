@@ -261,9 +261,15 @@ export class TimelineTable {
     record.showBy({ uid, name, isStored: facts !== undefined });
   }
 
-  /** Handles the deletion of the timeline's SafekeeperTimeline. If no safekeeper has a replica, the operator forgets the timeline. */
+  /**
+   * Handles the deletion of the timeline's SafekeeperTimeline. If no safekeeper has a replica, the operator forgets the timeline.
+   *
+   * Nothing is forgotten while the pageserver has corrupt data. A person can accept that commits are lost, but that does not make the data
+   * sound, and the operator could not find the corruption a second time.
+   */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
+    if (record.verdict?.isCorrupt === true) return;
     record.accept();
     const { verdict } = record;
     // Do not forget a timeline while some of its branches may have lost their WAL. A compute could create the timeline again and write past

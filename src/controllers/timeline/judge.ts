@@ -73,6 +73,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
     ...tellBranches(observed, rescuing?.entry),
+    isCorrupt: hasCorruptData(observed, acted) || undefined,
     rescue: rescuing?.stage,
     ...offeredRescue(observed, acted),
     seed: rescuing?.seed,
@@ -87,6 +88,12 @@ function latestPositions({ cluster, timeline, record, rescue, clock }: Observed,
   const givenUpLsn = givenUpUploadsEnd(planned.replicas, undecidedPlanOf(rescuing?.entry) ?? rescue);
   const ingested = cluster.pageservers?.positions.ingested(timeline);
   return learnPositions(record.positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
+}
+
+function hasCorruptData({ record, cluster }: Observed, { planned: { plan }, rescuing }: Acted): boolean {
+  if (record.positions.baseline?.joinedLsn === undefined || cluster.pageservers === undefined) return false;
+  const isDeleted = plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted';
+  return !isDeleted && rescuing?.entry?.refusal !== 'NotOnPageserver';
 }
 
 function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {

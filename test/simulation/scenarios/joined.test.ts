@@ -42,3 +42,26 @@ test('if the search for a join fails, the plan warns of one, and no branch after
     const { isUnproven, walReplacedBytes, command } = rescueOf(world, world.neon.timelines[0]);
     expect([isUnproven, walReplacedBytes > 0, command]).toEqual([true, true, undefined]);
   }));
+
+test('deleting the object does not make a join forgotten', () =>
+  scenario(UNPROTECTED, async (world) => {
+    const [timeline] = world.neon.timelines;
+    await joinUnseenCommits(world);
+    world.resources.deleteObject(timeline);
+    expect(await world.within(120, () => world.resources.saysSafe), world.resources.describe()).toBe(false);
+    expect(rescueOf(world, timeline)).toMatchObject({ refusal: 'HistoriesJoined' });
+  }));
+
+test('a join is forgotten with its object once the pageserver no longer has the timeline', () =>
+  scenario(UNPROTECTED, async (world) => {
+    const { neon, resources } = world;
+    const [timeline] = neon.timelines;
+    await joinUnseenCommits(world);
+    timeline.compute = undefined;
+    for (const each of world.inService) world.wipe(each);
+    neon.deleteTimeline(timeline, []);
+    expect(await world.within(300, () => rescueOf(world, timeline)?.refusal === 'NotOnPageserver')).toBe(true);
+    resources.deleteObject(timeline);
+    await world.pass(60);
+    expect([resources.objectOf(timeline), resources.status.timelines.total]).toEqual([undefined, 0]);
+  }));
