@@ -64,7 +64,7 @@ export function findRepairs(
       hasNoQuorum(record) &&
       !isBeingCopied(record) &&
       !hasNeededSeed(record, id) &&
-      (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, id, isUp))));
+      (!isUndecidedSurvivor(record, id) || maySurvivorStop(record, id, isUp, bringsQuorum(id))));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
     [...spare, ...deadlocked].map((id) => {
@@ -121,20 +121,20 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether both of these hold:
- * - The timeline waits for a person to decide on a rescue.
- * - While safekeeper `survivor` is down, the timeline's bad replicas would be enough to elect a compute.
- * Until the person has decided, `survivor` must then not be restarted, not even for the rescue of another timeline.
+ * Whether safekeeper `survivor` may be restarted for the rescue of another timeline, before anybody has decided on this timeline's rescue.
+ * - If a person could begin this rescue now, the restart is allowed unless the bad replicas could elect a compute while `survivor` is down.
+ * - Otherwise that decision may never come. The restart is then allowed only if it brings the other timeline's quorum back.
  */
-function awaitsDecision(
+function maySurvivorStop(
   { verdict }: JudgedTimeline,
   survivor: SafekeeperId,
   isUp: (id: SafekeeperId) => boolean,
+  bringsQuorum: boolean,
 ): boolean {
-  if (verdict?.isRescuable !== true) return false;
+  if (verdict?.isRescuable !== true) return bringsQuorum;
   const { sets, witnesses, sealed = [], broken = [] } = verdict;
   const harmless = [survivor, ...witnesses, ...sealed, ...broken];
-  return areMajority(
+  return !areMajority(
     sets.flat().filter((id) => isUp(id) && !harmless.includes(id)),
     sets,
   );

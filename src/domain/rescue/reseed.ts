@@ -300,12 +300,26 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
     (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn
   )
     return copyInstead(rescue, source.id);
-  if (input.emptyRecords === 'Needed' || source !== undefined)
+  if (input.emptyRecords === 'Needed' || source !== undefined || wouldSendAgain(scene))
     return save({ ...rescue, keepsEmptyRecords: true, lsn: position.lowestLsn });
   if (rescue.keepLsn > position.uploadedLsn) return save({ ...rescue, keepLsn: position.uploadedLsn });
   return msInPhase(input, rescue) < DROP_AFTER_MS
     ? { kind: 'ForceUpload' }
     : { kind: 'ForceUpload', dropsEmptyRecords: true };
+}
+
+/**
+ * Whether a replica would send the pageserver the WAL after its last upload again, if the pageserver dropped that WAL. A relay does not
+ * count, because the rescue replaces it before the drop.
+ */
+function wouldSendAgain({ replicas, position: { uploadedLsn } }: Scene): boolean {
+  return replicas.some(
+    ({ status }) =>
+      !isRelay(status) &&
+      !differsFromPageserver(status) &&
+      status.timelineStartLsn <= uploadedLsn &&
+      minLsn(status.commitLsn, status.flushLsn) > uploadedLsn,
+  );
 }
 
 function hasReplayEnded(
