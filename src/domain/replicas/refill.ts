@@ -107,10 +107,12 @@ export function planRefill(
 
 /**
  * Whether a connected compute can send the hollow replica its missing WAL. That is impossible if the replica contains commits of another
- * history, because a safekeeper never truncates committed WAL.
+ * history, because a safekeeper never truncates committed WAL. It is also impossible if the replica's last WAL has a higher term than any
+ * witness's. That replica would win the election after a fence, and its WAL would replace the witnesses' WAL.
  */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;
+  if (witnesses.every((witness) => witness.status.lastLogTerm < status.lastLogTerm)) return false;
   return witnesses.every((witness) => {
     const history = historyOf(witness.status);
     const hasPassedStart = beginsEarlier(status, history) && historyOf(status).endLsn > history.startLsn;
@@ -143,7 +145,8 @@ function unchangedForMs({ memory, observation, nowMs }: PlanInput, { id }: Repli
 function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boolean): string {
   const furthest = witnesses.reduce((far, { status }) => maxLsn(far, status.flushLsn), INVALID_LSN);
   const start = witnesses.reduce((far, { status }) => maxLsn(far, status.timelineStartLsn), INVALID_LSN);
-  const missing = `${toMiB(Number(furthest - maxLsn(hollow.status?.flushLsn ?? INVALID_LSN, start)))} MiB are missing`;
+  const missingBytes = Number(furthest - maxLsn(hollow.status?.flushLsn ?? INVALID_LSN, start));
+  const missing = `${toMiB(Math.max(0, missingBytes))} MiB are missing`;
   if (isWaiting) {
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
     const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
