@@ -66,6 +66,30 @@ describe('a replica that a compute created again without generations', () => {
     });
   });
 
+  test('gets no fence if its uncommitted WAL has a higher term, with which it would win the election', () => {
+    const log = (lastLogTerm: bigint, start: bigint, flushLsn: number, commitLsn: number) => ({
+      kind: 'Status',
+      status: {
+        ...statusOf({ term: 3n, lastLogTerm, flushLsn, commitLsn, compute: 'Connected' }),
+        timelineStartLsn: start,
+        termHistory: [{ term: lastLogTerm, lsn: start }],
+      },
+    });
+    const seed = log(2n, 2_000n, 2_000, 2_000);
+    const baseline = {
+      ...historyOf(seed.status),
+      commitLsn: 2_000n,
+      generation: 0,
+      readAtMs: WALL_MS,
+      rescue: 'a'.repeat(12),
+    };
+    const answers = { 1: seed, 2: seed, 3: log(3n, 100n, 9_000, 0) };
+    expect(plan(answers, { baseline })).toMatchObject({
+      ...HOLLOW,
+      message: expect.not.stringContaining('sends this replica its missing WAL'),
+    });
+  });
+
   test('gets one fence for each start of its process when it is not refilled', () => {
     const found = plan(hollow);
     expect(found).toMatchObject({ kind: 'Fence', refill: { recipient: id(3), raised: ids(1, 2, 3) } });
