@@ -73,7 +73,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
     ...tellBranches(observed, rescuing?.entry),
-    isCorrupt: hasCorruptData(observed, acted) || undefined,
+    isCorrupt: hasCorruptData(observed, acted),
     rescue: rescuing?.stage,
     ...offeredRescue(observed, acted),
     seed: rescuing?.seed,

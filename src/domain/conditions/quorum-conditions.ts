@@ -18,7 +18,7 @@ export const QUORUM_UNKNOWN: Condition = {
   type: 'QuorumIntact',
   status: 'Unknown',
   reason: 'Observing',
-  message: 'Too few members are reachable to tell.',
+  message: 'It is not known whether a majority of the members has an intact replica.',
 };
 export const AVAILABLE: Condition = { type: 'Available', status: 'True', reason: 'MajorityReachable', message: '' };
 export const AVAILABILITY_UNKNOWN: Condition = {

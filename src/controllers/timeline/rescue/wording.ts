@@ -44,7 +44,7 @@ export function withIgnored(message: string, value: string | undefined): string 
   const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not start the planned rescue`;
   return parseDecision(value).order === 'Unclear'
     ? `${annotation}: its value must be the text in status.rescue.decision, "ID cancel" or "ID retire". ${message}`
-    : `${message} ${annotation}.`;
+    : `${message} ${annotation}, because it is not a decision for the current plan.`;
 }
 
 /** What the rescue is doing now, worded to follow "The rescue ". */
