@@ -83,8 +83,8 @@ export async function followRoster(given: FollowRosterOptions, signal: AbortSign
 
 /**
  * Checks a disk that already has timelines. Only a failing disk keeps the safekeeper from starting. If the peers cannot be asked,
- * the disk is checked without them. If a rescue wants seeds, the check begins again whenever the roster changes: a seed needs the
- * responses of all peers, and peers that the rescue has restarted too get their addresses later.
+ * the disk is checked without them. If the roster asks for a repair or a seed, the check begins again whenever the roster's
+ * peers change: both need responses from the peers, and peers that were restarted at the same time get their addresses later.
  */
 async function checkUsedDisk(
   options: Options,
@@ -97,10 +97,10 @@ async function checkUsedDisk(
     options.log.warn({ why: plan.why }, 'restore checks the disk without asking the other safekeepers');
   const placement = await place(options, roster);
   const alone = { options: { ...placement.options, peerUrls: [], repair: [] }, connection: undefined };
-  const hasSeeds = roster?.acceptedLosses?.some(({ seed }) => seed !== undefined) === true;
+  const needsPeers = asksForReplicas(roster);
   for (const each of plan.kind === 'Restore' ? [placement, alone] : [alone]) {
     try {
-      if (each === alone || !hasSeeds || changes >= PEER_CHANGES_MAX) return await options.restore(each, signal);
+      if (each === alone || !needsPeers || changes >= PEER_CHANGES_MAX) return await options.restore(each, signal);
       const result = await restoreUntilChange(options, roster, signal, true);
       return result ?? (await checkUsedDisk(options, count, signal, changes + 1));
     } catch (error) {
@@ -112,6 +112,10 @@ async function checkUsedDisk(
     }
   }
   return { kind: 'NotNeeded', timelines: count };
+}
+
+function asksForReplicas({ repair = [], acceptedLosses = [] }: Partial<Roster> = {}): boolean {
+  return repair.length > 0 || acceptedLosses.some(({ seed }) => seed !== undefined);
 }
 
 /**

@@ -1,25 +1,23 @@
 import type { SafekeeperId } from '../ids.ts';
-import type { Answer } from '../observation.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import type { Rescue } from './rescue.ts';
 
-// The members that take part in a rescue. A member that the person's decision has declared gone is left out only while it does not
-// respond. If it returns, its replica can vote in a compute's election, so the rescue has to treat it like any other member's.
+// The members that take part in a rescue: all except those that the person's decision has declared gone.
 
 export type Present = ReturnType<typeof presentOf>[number];
 
 export function presentOf({ members, observation }: RescueInput, { absent }: Rescue) {
   return members.all
+    .filter((id) => !absent.includes(id))
     .map((id) => {
       const answer = observation.get(id)?.answer;
       const isExcluded = answer?.kind === 'NotFound' && answer.isExcluded === true;
       return { id, answer, isExcluded, status: answer?.kind === 'Status' ? answer.status : undefined };
-    })
-    .filter((member) => !absent.includes(member.id) || !isSilent(member));
+    });
 }
 
-export function isSilent({ answer }: { readonly answer: Answer | undefined }): boolean {
+export function isSilent({ answer }: Present): boolean {
   return answer?.kind !== 'Status' && answer?.kind !== 'NotFound';
 }
 
