@@ -17,7 +17,7 @@ export function presentOf({ members, observation }: RescueInput, { absent }: Res
     });
 }
 
-export function isSilent({ answer }: Present): boolean {
+export function isSilent({ answer }: Pick<Present, 'answer'>): boolean {
   return answer?.kind !== 'Status' && answer?.kind !== 'NotFound';
 }
 

@@ -6,7 +6,7 @@ import { branchPointOf, hasAdvisedBranch } from './branch-point.ts';
 import { lostBranchesAfter } from './branches.ts';
 import { copySurvivor, uploadBeforeCopy } from './copy-survivor.ts';
 import type { RescueInput, RescueRefusal } from './rescue-plan.ts';
-import { presentOf } from './present.ts';
+import { isSilent, presentOf } from './present.ts';
 import { awaitsCompute, isOverlong, isUnderWay, mayCancel, type PageserverRescueIn, type Rescue } from './rescue.ts';
 import { feed, finalize, probe, replay, seed, upload } from './reseed.ts';
 import { hasTwoHistories } from '../history/baseline.ts';
@@ -32,6 +32,7 @@ export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep |
     resetGeneration(input, rescue) ??
     resetStart(input) ??
     interrupt(input, rescue) ??
+    takeBack(input, rescue) ??
     unlessInVain(input, rescue, stepOfPhase(input, rescue));
   const next = retireIfGivenUp(input, rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? step;
   return resetSetting(rescue, next) ?? next;
@@ -63,6 +64,17 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
     case 'Retired':
       return undefined;
   }
+}
+
+/**
+ * In a rescue with seeds, a member that a person has declared gone stops counting as gone once it responds. Its replica can vote in a
+ * compute's election, so the rescue has to treat it like any other member's. The change is stored, because the member may get a seed, and
+ * then stop responding again.
+ */
+function takeBack({ observation }: RescueInput, rescue: Rescue): RescueStep | undefined {
+  if (rescue.way !== 'Pageserver' || !isUnderWay(rescue)) return undefined;
+  const absent = rescue.absent.filter((id) => isSilent({ answer: observation.get(id)?.answer }));
+  return absent.length === rescue.absent.length ? undefined : save({ ...rescue, absent });
 }
 
 /**
