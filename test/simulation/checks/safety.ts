@@ -30,6 +30,8 @@ export class Safety {
   /** Copies of peers that had gone back, when neither the record nor a horizon showed that. The broker may bring one later. */
   private readonly blindCopies = new WeakSet<Log>();
   private readonly ordered = new WeakSet<Disk>();
+  /** Whom a person has declared gone for the running rescue. The status stops listing a member that has returned. */
+  private readonly gone = new Map<Timeline, { startedAt: string | undefined; ids: ReadonlySet<number> }>();
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
@@ -40,6 +42,16 @@ export class Safety {
     world.neon.on('ordered', ({ disk }) => this.ordered.add(disk));
     world.neon.on('unguardedStart', ({ disk }) => this.starts.delete(disk));
     world.kubernetes.observers.add(({ plural }) => plural === 'safekeepertimelines' && this.noteApprovals());
+    world.kubernetes.observers.add(({ plural }) => plural === 'safekeepertimelines' && this.noteGone());
+  }
+
+  private noteGone(): void {
+    for (const timeline of this.world.neon.timelines) {
+      const { startedAt, absent = [] } = rescueOf(this.world, timeline) ?? {};
+      const known = this.gone.get(timeline);
+      const before = startedAt !== undefined && known?.startedAt === startedAt ? known.ids : [];
+      this.gone.set(timeline, { startedAt, ids: new Set([...before, ...absent]) });
+    }
   }
 
   /** Those that a person gives with the command `approve`. */
@@ -214,7 +226,8 @@ export class Safety {
     const rescue = rescueOf(world, timeline);
     const hasOldWal = (id: number) =>
       (world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0) > parsePosition(rescue!.lsn);
-    const hasGoneVoter = isUnderWay(rescue) && voters.some((id) => rescue!.absent.includes(id) && hasOldWal(id));
+    const hasGoneVoter =
+      isUnderWay(rescue) && voters.some((id) => this.gone.get(timeline)!.ids.has(id) && hasOldWal(id));
     const broken = premises.flatMap((each) => Object.entries(each).filter(([, holds]) => !holds));
     yield {
       kind: 'acknowledged commits are lost',
