@@ -35,11 +35,12 @@ async function joinHistories(site: Site, isWatched: boolean) {
     await branch.start();
     await branch.commits(rowCount);
   }
-  branch.isWriting = false;
-  await sleep(1);
-  // The last record of the padding must not contain a page's header.
+  // The last record of the padding must not contain a page's header. The first history ends with the commit of a row, exactly at the join.
   await until('a position within a page', async () => {
-    await branch.sql('select txid_current()');
+    branch.isWriting = true;
+    await branch.commits(1);
+    branch.isWriting = false;
+    await sleep(1);
     await branch.untilIngested();
     return (await position()) % PAGE_BYTES > 512n;
   });

@@ -11,7 +11,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { byteOfDigest } from '../../safekeeper/http-api/wal-digest.ts';
-import { findLastCommit, type SparseWal } from '../../safekeeper/wal/last-commit.ts';
+import { endsWithoutCommit, findLastCommit, type SparseWal } from '../../safekeeper/wal/last-commit.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { hasOpenRescue } from './fingerprints.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -236,6 +236,7 @@ function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinP
       if (timeUs === undefined) return { continuity: 'Unknown', lsn: position };
       return await compareLastCommit(asking, wal, position, timeUs, signal);
     },
+    endsWithoutCommit: (position) => endsWithoutCommit(wal, position),
     replicaTimeBetween: async (startLsn, untilLsn) => (await findLastCommit({ ...wal, startLsn }, untilLsn))?.timeUs,
   };
 }

@@ -12,6 +12,8 @@ export interface JoinProbe {
   readonly timeAt: (position: Lsn) => Promise<bigint | undefined>;
   /** Whether the replica has the pageserver's commit that ends at `position`, and where the replica's commit begins. */
   readonly hasCommit: (position: Lsn) => Promise<{ readonly continuity: Continuity; readonly lsn: Lsn }>;
+  /** Whether it is proven that the replica's record that ends at `position` is no commit. */
+  readonly endsWithoutCommit: (position: Lsn) => Promise<boolean>;
   /** The time of the replica's last commit between two record boundaries; undefined if none is found. */
   readonly replicaTimeBetween: (fromLsn: Lsn, untilLsn: Lsn) => Promise<bigint | undefined>;
 }
@@ -71,10 +73,20 @@ async function findLastOldCommit(probe: JoinProbe, oldLsn: Lsn, position: Lsn): 
   while ((await probe.timeAt(low)) !== (await probe.timeAt(high))) {
     const middle = halfway(low, high);
     const commitLsn = await firstCommitAfter(probe, middle, high);
-    if (commitLsn !== undefined && (await probe.hasCommit(commitLsn)).continuity === 'No') low = commitLsn;
+    if (commitLsn !== undefined && (await lacksCommit(probe, commitLsn))) low = commitLsn;
     else high = middle;
   }
   return low;
+}
+
+/**
+ * Whether it is proven that the replica lacks the pageserver's commit that ends at `commitLsn`. The old history often ends with a commit,
+ * exactly at the join. A record of the replica ends there too, but the replica may have no commit nearby whose time could be compared. So
+ * it is also a proof if that record is no commit.
+ */
+async function lacksCommit(probe: JoinProbe, commitLsn: Lsn): Promise<boolean> {
+  const { continuity } = await probe.hasCommit(commitLsn);
+  return continuity === 'No' || (continuity === 'Unknown' && (await probe.endsWithoutCommit(commitLsn)));
 }
 
 /**

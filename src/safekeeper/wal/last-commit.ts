@@ -67,6 +67,18 @@ export async function findLastCommit(
   }
 }
 
+/** Whether it is proven that a record ends at `position`, and that this record is no commit. False if that cannot be read. */
+export async function endsWithoutCommit(wal: SparseWal, position: Lsn): Promise<boolean> {
+  const stream = new RecordStream(wal);
+  try {
+    const start = await stream.previousOf(align(stream.offsetOf(position)));
+    return start !== undefined && (await stream.read(start + BigInt(RECORD_MANAGER_OFFSET), 1)) !== RM_XACT_ID;
+  } catch (error) {
+    if (error instanceof Unreadable) return false;
+    throw error;
+  }
+}
+
 /**
  * Whether this WAL was written by replicas that began at `position`. Such replicas have zeros in place of all earlier WAL, so their first
  * record points to a record that is not there, or is the empty record that a rescue writes. False if that cannot be read.

@@ -15,7 +15,12 @@ function commitsOf(gaps: number[], firstUs: bigint): Commit[] {
 }
 
 /** A pageserver that has `old` up to `joinLsn`, and the replica's commits after it. */
-function search(old: Commit[], replica: Commit[], joinLsn: bigint, { isSharded = false, isComparable = true } = {}) {
+function search(
+  old: Commit[],
+  replica: Commit[],
+  joinLsn: bigint,
+  { isSharded = false, isComparable = true, unknownLsn = 0n } = {},
+) {
   const had = [...old.filter(({ endLsn }) => endLsn <= joinLsn), ...replica.filter(({ endLsn }) => endLsn > joinLsn)];
   const last = (commits: Commit[], position: bigint) => commits.findLast(({ endLsn }) => endLsn <= position);
   const asked = new Set<bigint>();
@@ -27,8 +32,10 @@ function search(old: Commit[], replica: Commit[], joinLsn: bigint, { isSharded =
     async hasCommit(position: bigint) {
       const commit = last(had, position)!;
       expect(commit.endLsn).toBe(position);
-      return { continuity: isComparable ? (replica.includes(commit) ? 'Yes' : 'No') : 'Unknown', lsn: commit.lsn };
+      const isKnown = isComparable && position !== unknownLsn;
+      return { continuity: isKnown ? (replica.includes(commit) ? 'Yes' : 'No') : 'Unknown', lsn: commit.lsn };
     },
+    endsWithoutCommit: async (position: bigint) => replica.every(({ endLsn }) => endLsn !== position),
     replicaTimeBetween: async (_from: bigint, until: bigint) => last(replica, until)?.timeUs,
   };
   const lowestLsn = replica.at(-1)!.endLsn;
@@ -61,6 +68,16 @@ test('with several shards only the WAL before the fork is sound', async () => {
 
 test('a commit that cannot be compared proves nothing', async () => {
   expect(await search(OLD, NEW, 1_080n, { isComparable: false }).result).toEqual({ kind: 'Unknown' });
+});
+
+test('the commit at the join is kept, although the replica has no commit nearby to compare', async () => {
+  const lsn = OLD.at(-1)!.endLsn;
+  expect(await search(OLD, NEW, lsn, { unknownLsn: lsn }).result).toMatchObject({ kind: 'Joined', lsn });
+});
+
+test('a commit of the new history that cannot be compared is not kept', async () => {
+  const lsn = OLD.at(-1)!.endLsn;
+  expect(await search(OLD, NEW, lsn, { unknownLsn: NEW.at(-1)!.endLsn }).result).toMatchObject({ kind: 'Joined', lsn });
 });
 
 test('the search asks few questions, however many commits there are', async () => {

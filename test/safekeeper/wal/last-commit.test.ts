@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Lsn, lsn, parseLsn } from '../../../src/domain/lsn.ts';
 import { encodeEmptyRecord } from '../../../src/safekeeper/wal/empty-record.ts';
-import { findLastCommit, hasNothingBefore } from '../../../src/safekeeper/wal/last-commit.ts';
+import { endsWithoutCommit, findLastCommit, hasNothingBefore } from '../../../src/safekeeper/wal/last-commit.ts';
 import { segmentFileName, segmentNumber } from '../../../src/safekeeper/wal/wal-segment.ts';
 import { readGzipFixture } from '../../support/fixtures.ts';
 import { readTarFixture } from '../../support/transfer/tar-fixtures.ts';
@@ -55,6 +55,15 @@ test('a commit is found from its end, with its time, whether the WAL goes on or 
     expect(await findLastCommit(cut, end)).toEqual(found);
     expect(Math.max(whole.readCount, cut.readCount)).toBeLessThan(50);
   }
+});
+
+test("a record is proven to be no commit exactly if it is not one of Postgres' transaction records", async () => {
+  // The files have 1 MiB, but Postgres has written its page headers for segments of 16 MiB.
+  const wal = { ...walUpTo(END), segmentBytes: 16 * SEGMENT };
+  const sample = [...records.slice(7_000, 9_000), ...commits.filter(({ end }) => end < END)];
+  for (const { end, kind } of sample)
+    expect(await endsWithoutCommit(wal, end), `${kind} up to ${end}`).toBe(kind !== 'Transaction');
+  expect(await endsWithoutCommit({ ...walUpTo(END), readByte: async () => undefined }, records[0]!.end)).toBe(false);
 });
 
 test('WAL has nothing before a position only if zeros stand in place of the record that ends there', async () => {
