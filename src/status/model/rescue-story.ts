@@ -199,11 +199,15 @@ function whatIsUnknown(entry: RescueEntry) {
 }
 
 /**
- * `restore` takes a replica back from quarantine only if it fits the commits that the operator knows. The operator may know none, for
- * example because somebody has deleted the SafekeeperTimeline after the loss.
+ * Only the `restore` of a pod that the rescue restarts takes a replica back from quarantine, and only if it fits the commits that the
+ * operator knows. The operator may know none, for example because somebody has deleted the SafekeeperTimeline after the loss.
  */
 function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: RescueEntry): string | false {
-  if (restarts.length === 0) return false;
+  if (restarts.length === 0)
+    return (
+      walLostBytes > 0 &&
+      'whether restore, if it has ever run on these disks, has moved replicas with some of the lost WAL to quarantine/: the rescue leaves those replicas unused'
+    );
   if (walLostBytes > 0)
     return 'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods';
   return (
