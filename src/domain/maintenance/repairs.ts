@@ -122,7 +122,8 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 
 /**
  * Whether safekeeper `survivor` may be restarted for the rescue of another timeline, before anybody has decided on this timeline's rescue.
- * - If a person could begin this rescue now, the restart is allowed unless the bad replicas could elect a compute while `survivor` is down.
+ * - If a person could begin this rescue now, the restart is allowed unless a compute could be elected with the vote of a hollow or empty
+ *   replica while `survivor` is down.
  * - Otherwise that decision may never come. The restart is then allowed only if it brings the other timeline's quorum back.
  */
 function maySurvivorStop(
@@ -132,12 +133,11 @@ function maySurvivorStop(
   bringsQuorum: boolean,
 ): boolean {
   if (verdict?.isRescuable !== true) return bringsQuorum;
-  const { sets, witnesses, sealed = [], broken = [] } = verdict;
-  const harmless = [survivor, ...witnesses, ...sealed, ...broken];
-  return !areMajority(
-    sets.flat().filter((id) => isUp(id) && !harmless.includes(id)),
-    sets,
-  );
+  const { sets, witnesses, having, sealed = [], broken = [] } = verdict;
+  // Sealed and corrupt replicas do not vote. A damaged one does, and can complete the majority of a replica that is hollow or empty.
+  const isCorrupt = (id: SafekeeperId) => broken.includes(id) && !having.includes(id);
+  const voters = sets.flat().filter((id) => id !== survivor && isUp(id) && !sealed.includes(id) && !isCorrupt(id));
+  return !areMajority(voters, sets) || voters.every((id) => witnesses.includes(id) || broken.includes(id));
 }
 
 /**
