@@ -269,7 +269,7 @@ export class TimelineTable {
    */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
-    if (record.verdict?.isCorrupt === true) return;
+    if (record.verdict?.hasJoinedData === true) return;
     record.accept();
     const { verdict } = record;
     // Do not forget a timeline while some of its branches may have lost their WAL. A compute could create the timeline again and write past

@@ -73,7 +73,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
     ...tellBranches(observed, rescuing?.entry),
-    isCorrupt: hasCorruptData(observed, acted),
+    hasJoinedData: hasJoinedData(observed, acted),
     rescue: rescuing?.stage,
     ...offeredRescue(observed, acted),
     seed: rescuing?.seed,
@@ -90,7 +90,7 @@ function latestPositions({ cluster, timeline, record, rescue, clock }: Observed,
   return learnPositions(record.positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
 }
 
-function hasCorruptData({ record, cluster }: Observed, { planned: { plan }, rescuing }: Acted): boolean {
+function hasJoinedData({ record, cluster }: Observed, { planned: { plan }, rescuing }: Acted): boolean {
   if (record.positions.baseline?.joinedLsn === undefined || cluster.pageservers === undefined) return false;
   const isDeleted = plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted';
   return !isDeleted && rescuing?.entry?.refusal !== 'NotOnPageserver';

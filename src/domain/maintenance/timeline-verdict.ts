@@ -33,7 +33,7 @@ export interface TimelineVerdict {
   /** Whether the timeline is certainly deleted: the storage controller has said so, or only a minority still has it. */
   readonly isLeftover?: boolean;
   /** Whether the pageserver has joined two histories of WAL, and may still have the corrupt data. */
-  readonly isCorrupt?: boolean | undefined;
+  readonly hasJoinedData?: boolean | undefined;
   /**
    * Whether the timeline has a problem of its own. Unreachable safekeepers do not count, because the cluster reports
    * those.
