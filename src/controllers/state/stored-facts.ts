@@ -65,7 +65,7 @@ export function factEntries(
   const entry = (ids: readonly SafekeeperId[]) => idEntries(ids)?.slice(0, bounds.memberCountMax);
   return {
     members: entry(memberFacts.members),
-    membersWhenWhole: isReady || memberFacts.isConfigured ? undefined : entry(memberFacts.membersWhenWhole),
+    membersWhenWhole: isReady ? undefined : entry(memberFacts.membersWhenWhole),
     holders:
       isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
     deletedOn: entry(memberFacts.deletedOn),
