@@ -10,6 +10,7 @@ import type { Overview } from './overview.ts';
 import {
   describeCounts,
   doCommitsWait,
+  isRetired,
   NO_COUNTS,
   type Severity,
   type SeverityCounts,
@@ -160,9 +161,10 @@ function describeShares(shares: SeverityCounts): string {
 }
 
 /** The operator's counts less those of the groups. The counts overlap, so each timeline goes to its worst state. */
-function ungroupedOf({ cluster, groups }: ClusterFacts): UngroupedTimelines[] {
+function ungroupedOf({ cluster, groups: all }: ClusterFacts): UngroupedTimelines[] {
   const counts: (Counts & { readonly unavailable?: number | undefined }) | undefined = cluster.status?.timelines;
   if (counts === undefined) return [];
+  const groups = all.filter(({ example }) => !isRetired(example));
   const grouped = (...severities: Severity[]) => sizeOf(groups.filter(({ severity }) => severities.includes(severity)));
   const within = (count: number, max: number) => Math.max(0, Math.min(count, max));
   const total = counts.total - sizeOf(groups);

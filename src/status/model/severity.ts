@@ -9,7 +9,7 @@ import type { Glyphs } from '../../terminal/glyphs.ts';
 
 /**
  * How much attention an object needs, the worst first: acknowledged commits may be lost, commits have stopped, a
- * person is needed, redundancy is missing, it is missing as planned, it was not read yet, all is well.
+ * person is needed, redundancy is missing, it is missing as planned, it was not read yet, it was given up, all is well.
  */
 export const SEVERITIES = [
   'QuorumLost',
@@ -18,6 +18,7 @@ export const SEVERITIES = [
   'AtRisk',
   'Restarting',
   'Unseen',
+  'Retired',
   'Redundant',
 ] as const;
 export type Severity = (typeof SEVERITIES)[number];
@@ -37,6 +38,7 @@ export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Seve
   // A cluster is only Stalled when all its troubled timelines are.
   const isBlocked = object.kind === 'SafekeeperCluster' && (object.status?.timelines?.blocked ?? 0) > 0;
   if (worst !== 'AtRisk') return worst;
+  if (isRetired(object)) return 'Retired';
   return isBlocked ? 'NeedsYou' : reasonOf(object) === 'Restarting' ? 'Restarting' : worst;
 }
 
@@ -57,6 +59,11 @@ export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): b
   const { replicas = [] } = object.status ?? {};
   const presentCount = replicas.filter(({ state }) => state === 'Present').length;
   return replicas.some(({ state }) => state === 'Unreachable') && presentCount < quorumSize(replicas.length);
+}
+
+/** Whether the timeline was given up after a rescue could not bring it back. The cluster's counts leave it out. */
+export function isRetired({ status }: SafekeeperTimeline | SafekeeperCluster): boolean {
+  return findCondition(status?.conditions, 'Ready')?.reason === 'Retired';
 }
 
 /** Whether the timeline was deleted or retired. Its cluster knows whether it still counts. */
@@ -80,6 +87,7 @@ export function severityStyle(severity: Severity): Style {
     case 'Restarting':
       return 'cyan';
     case 'Unseen':
+    case 'Retired':
       return 'dim';
     case 'Redundant':
       return 'green';
@@ -98,6 +106,7 @@ export function severityMark(severity: Severity, glyphs: Glyphs): string {
       return glyphs.atRisk;
     case 'Restarting':
     case 'Unseen':
+    case 'Retired':
       return glyphs.unseen;
     case 'Redundant':
       return glyphs.redundant;
@@ -116,6 +125,7 @@ export const NO_COUNTS: SeverityCounts = {
   AtRisk: 0,
   Restarting: 0,
   Unseen: 0,
+  Retired: 0,
   Redundant: 0,
 };
 
@@ -126,6 +136,7 @@ const COUNT_WORDS: Readonly<Record<Severity, string>> = {
   AtRisk: 'at risk',
   Restarting: 'waiting for a restart',
   Unseen: 'not read yet',
+  Retired: 'retired',
   Redundant: 'redundant',
 };
 

@@ -253,6 +253,14 @@ describe('what should I do', () => {
     expect([overview, { ...overview, clusters: [] }].map(isAllRedundant)).toEqual([true, false]);
   });
 
+  test('a retired timeline is not at risk, and hides no timeline without an object from the counts', () => {
+    const timelines = many(1, 'old', { conditions: conditions({ Ready: ['False', 'Retired'] }) });
+    expect(viewOf({ ...healthy(3), timelines }).counts).toBe('4 timelines known: 1 retired, 3 redundant');
+    expect(viewOf({ ...lostDisk(2), timelines }).counts).toBe(
+      '3 timelines known: 1 waiting for you, 1 retired, 1 redundant',
+    );
+  });
+
   test('one command approves many, and none gives up WAL', () => {
     const text = ask('todo', having([...many(9, 'a', proposedStatus()), ...many(1, 'gone', quorumLostStatus())]));
     expect(text).toMatch(/rescue -n neon .* approve -l safekeeper.dev\/cluster=main -n neon$/);
