@@ -15,6 +15,8 @@ interface Causes {
     readonly id: SafekeeperId;
     readonly members: Ids | undefined;
     readonly origin: keyof typeof NOTES_ON_ORIGIN | undefined;
+    /** Set for a hollow replica if a compute streams to other members, but is not connected to this one. */
+    readonly isLeftOut?: boolean;
   };
   /**
    * A damaged replica cannot be repaired yet, because too few other members are intact and reachable. Meanwhile the compute may need the
@@ -87,10 +89,14 @@ const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
 };
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
-  BadReplica: ({ id, members, origin }) => {
+  BadReplica: (cause) => {
+    const { id, members, origin } = cause;
     const flags = members === undefined ? '' : `--members ${members.join()} and `;
     return {
-      text: `Stop safekeeper ${id}. On its disk, run ${MENTIONS.restoreRepair} for this timeline with ${flags}a --peer for each other member. Then start the safekeeper again`,
+      text: afterComputeList(
+        { kind: 'BadReplica', ...cause },
+        `Stop safekeeper ${id}. On its disk, run ${MENTIONS.restoreRepair} for this timeline with ${flags}a --peer for each other member. Then start the safekeeper again`,
+      ),
       note: origin === undefined ? undefined : NOTES_ON_ORIGIN[origin],
     };
   },
@@ -157,11 +163,12 @@ export function workFor(cause: HandCause): Advice {
 }
 
 /**
- * Returns the advice `text`. If the replica is stuck and no compute is connected to it, the advice first asks the person to check
- * `neon.safekeepers`. That check costs nothing, and a restart cannot help a safekeeper that is missing from that setting.
+ * Returns the advice `text`. If a compute streams to other members but is not connected to this replica, the advice first asks the
+ * person to check `neon.safekeepers`. That check costs nothing, and no restart helps a safekeeper that is missing from that setting.
  */
 export function afterComputeList(cause: HandCause | undefined, text: string): string {
-  if (cause?.kind !== 'Stuck' || cause.hasCompute) return text;
+  if (cause?.kind !== 'Stuck' && cause?.kind !== 'BadReplica') return text;
+  if (cause.kind === 'Stuck' ? cause.hasCompute : cause.isLeftOut !== true) return text;
   return `Make sure that the compute's neon.safekeepers names safekeeper ${cause.id}. If the timeline was moved to other safekeepers on purpose, set spec.members to their ids instead. If neon.safekeepers already names safekeeper ${cause.id}, ${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
 

@@ -32,7 +32,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
-      ...repairOf(hollow, named, originOf(hollow, members)),
+      ...repairOf(hollow, named, { origin: originOf(hollow, members), ...leftOut(hollow, members, replicas) }),
     };
   }
   const corrupt = first('Corrupt');
@@ -42,7 +42,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
         'ReplicaCorrupt',
         `Safekeeper ${corrupt.id}: ${corrupt.message}. The operator never overwrites that directory.`,
       ),
-      ...repairOf(corrupt, named, 'PerhapsCopy'),
+      ...repairOf(corrupt, named, { origin: 'PerhapsCopy' }),
     };
   }
   const damaged = first('Damaged');
@@ -75,8 +75,25 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   };
 }
 
-function repairOf({ id }: Replica, members: BadReplica['members'], origin?: BadReplica['origin']) {
-  return { cause: { kind: 'BadReplica', id, members, origin }, restart: { id, needsRestore: true } } as const;
+function repairOf(
+  { id }: Replica,
+  members: BadReplica['members'],
+  more: Pick<BadReplica, 'origin' | 'isLeftOut'> = { origin: undefined },
+) {
+  return { cause: { kind: 'BadReplica', id, members, ...more }, restart: { id, needsRestore: true } } as const;
+}
+
+/**
+ * Whether the compute may not know the hollow replica's safekeeper at all. Such a compute computes `peer_horizon_lsn` without that
+ * safekeeper, so every new copy there looks hollow again at the next commit. With generations, the configuration names the members.
+ */
+function leftOut(
+  hollow: Replica,
+  { membership }: Members,
+  replicas: readonly Replica[],
+): Pick<BadReplica, 'isLeftOut'> {
+  const isWritten = witnessesOf(replicas).some(({ status }) => status.compute === 'Streaming');
+  return membership.generation === 0 && isWritten && hollow.status?.compute === 'None' ? { isLeftOut: true } : {};
 }
 
 /**
