@@ -146,15 +146,20 @@ export class Pageserver {
     );
   }
 
-  /** Whether it only has yet to read its ancestors up to the branch points, and a majority has that WAL. */
+  /** Whether it only has yet to read its ancestors up to the branch points, and can read that WAL from a majority. */
   awaitsAncestor(timeline: Timeline): boolean {
     const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
     if (ancestor === undefined || this.deleted.has(timeline)) return false;
     if (this.cannotServe(ancestor) && !this.awaitsAncestor(ancestor)) return false;
     if (this.of(ancestor).memory >= at) return this.of(ancestor).authors[at] === author && this.cannotServe(ancestor);
-    const logs = ancestor.members.map((id) => this.neon.safekeeper(id).replica(ancestor)?.log);
-    const having = logs.filter((log) => log !== undefined && log.end >= at && authorAt(log, at) === author);
-    return !ancestor.hasEverForked && 2 * having.length > logs.length;
+    const isReadable = (replica: Replica) =>
+      this.shardsOf(ancestor).every(
+        (shard) => (replica.start ?? 0) <= shard.memory && !this.contradicts(ancestor, replica, shard),
+      );
+    const having = ancestor.members
+      .flatMap((id) => this.neon.safekeeper(id).replica(ancestor) ?? [])
+      .filter((each) => each.log.end >= at && authorAt(each.log, at) === author && isReadable(each));
+    return 2 * having.length > ancestor.members.length;
   }
 
   upload(isDue: (timeline: Timeline) => unknown = () => true): void {
