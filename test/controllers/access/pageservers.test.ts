@@ -51,6 +51,7 @@ async function pageservers(...all: Array<Record<string, unknown>>) {
   });
   await new Promise<void>((resolve) => void positions.read(ID, resolve));
   return {
+    positions,
     answer: positions.read(ID)!.answer,
     uploads: new Uploads({ directory, controller: undefined, clock: systemClock }),
     changes: () => stubs.flatMap(({ requests }) => requests.filter(({ method }) => method !== 'GET')),
@@ -58,6 +59,16 @@ async function pageservers(...all: Array<Record<string, unknown>>) {
       void (await Promise.all([http, ...stubs].map((each) => each[Symbol.asyncDispose]()))),
   };
 }
+
+test('a branch list from just before a given time is fetched again at once', async () => {
+  const routes = { '/tenant': [shard()], '/timeline': [info('0/30')] };
+  await using all = await pageservers(routes);
+  routes['/timeline'].push(
+    info('0/30', '0/30', { timeline_id: OTHER, ancestor_timeline_id: TIMELINE, ancestor_lsn: '0/30' }),
+  );
+  await new Promise<void>((resolve) => void all.positions.read(ID, resolve, systemClock.monotonicMs()));
+  expect(all.positions.branchesOf(ID)).toEqual([{ timelineId: OTHER, lsn: 0x30n }]);
+});
 
 test('the shards of a tenant are summed up, each from its newest attachment', async () => {
   await using all = await pageservers(

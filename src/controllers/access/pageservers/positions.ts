@@ -155,13 +155,15 @@ export class Positions {
 
   /**
    * Returns what the pageservers last reported about the timeline, or undefined if they have not been asked yet. Unless that answer is very
-   * recent, this also asks them again, and calls `onRead` when that request has ended.
+   * recent, this also asks them again, and calls `onRead` when that request has ended. An answer that was asked for before the monotonic
+   * time `sinceMs` never counts as recent.
    */
-  read(timeline: TenantTimelineId, onRead?: () => void): PageserverReading | undefined {
+  read(timeline: TenantTimelineId, onRead?: () => void, sinceMs = -Infinity): PageserverReading | undefined {
     const nowMs = this.options.clock.monotonicMs();
     const reading = this.tenants.get(timeline.tenantId);
-    const ageMs = nowMs - (reading?.readAtMs ?? Number.NEGATIVE_INFINITY);
-    if (ageMs >= READING_AGE_MIN_MS) this.want(timeline, onRead);
+    const readAtMs = reading?.readAtMs ?? Number.NEGATIVE_INFINITY;
+    const ageMs = nowMs - readAtMs;
+    if (ageMs >= READING_AGE_MIN_MS || readAtMs < sinceMs) this.want(timeline, onRead);
     if (reading === undefined) return undefined;
     const known = reading.timelines.get(timeline.timelineId);
     const problem =

@@ -300,7 +300,8 @@ function withListedBranches(observed: Observed, facts: BranchFacts, planned: rea
   const { cutLsn } = facts;
   if (cutLsn === undefined || cluster.pageservers === undefined) return facts;
   const { positions } = cluster.pageservers;
-  const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'));
+  // Ask for the list at once. Every branch that is created before the list arrives is put in doubt, although it is intact.
+  const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'), record.cutAtMs);
   const isListed =
     reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;
   const beyond = positions.branchesOf(timeline).filter(({ lsn }) => lsn > cutLsn);
