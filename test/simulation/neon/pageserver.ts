@@ -159,7 +159,8 @@ export class Pageserver {
     const having = ancestor.members
       .flatMap((id) => this.neon.safekeeper(id).replica(ancestor) ?? [])
       .filter((each) => each.log.end >= at && authorAt(each.log, at) === author && isReadable(each));
-    return 2 * having.length > ancestor.members.length;
+    // After a fork, a rescue may have caused the wait, by creating replicas that lack the commit position. So that wait is not excused.
+    return !ancestor.hasEverForked && 2 * having.length > ancestor.members.length;
   }
 
   upload(isDue: (timeline: Timeline) => unknown = () => true): void {
