@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { lsn, parseLsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
+import { CONTROL_FILE_NAME, decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { findLastCommit } from '../../src/safekeeper/wal/last-commit.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../../src/safekeeper/wal/wal-segment.ts';
 import type { Branch } from './branch.ts';
@@ -153,6 +154,17 @@ async function uploadSoon(site: Site): Promise<void> {
   }
 }
 
+/** Undefined if a safekeeper may have uploaded all WAL in its snapshot. After a rollback it would then upload nothing. */
+async function snapshotBeforeUpload(site: Site): Promise<string[] | undefined> {
+  const { main, neon } = site;
+  const ends = await Promise.all(IDS.map(async (id) => parseLsn((await main.replica(id)).flush_lsn)!));
+  const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+  const uploadsOf = (snapshot: string) =>
+    decodeControlFile(readFileSync(join(snapshot, neon.tenant, main.timeline, CONTROL_FILE_NAME))).partialBackup;
+  const hasMore = (snapshot: string, at: number) => uploadsOf(snapshot).every(({ flushLsn }) => flushLsn < ends[at]!);
+  return snapshots.every(hasMore) ? snapshots : undefined;
+}
+
 /** Only the pageserver shows the rollback, so the safekeepers start, and upload their shorter partial segments. */
 async function rollBackBesideUploads(site: Site): Promise<void> {
   const { main, neon } = site;
@@ -161,7 +173,7 @@ async function rollBackBesideUploads(site: Site): Promise<void> {
   await site.untilWhole();
   await kubernetes.killOperator();
   await main.commits(20);
-  const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+  const snapshots = await until('snapshots with WAL to upload', () => snapshotBeforeUpload(site));
   await main.commits(20);
   await upload(site, main, 'AtRest');
   await commitAndUpload(site, main);
