@@ -32,6 +32,8 @@ export const CONTAINER_REVISION = 3;
 export const STORAGE_VARIABLE = 'RESCUE_REMOTE_STORAGE';
 export const INHERITED_PREFIX = 'RESCUE_ENV_';
 
+const REPAIR_ID_LENGTH_MAX = 512;
+
 const peerSchema = z.object({
   /** The peer's safekeeper id. Absent if the peer's pod has never reported an id. */
   id: safekeeperId().optional(),
@@ -75,6 +77,8 @@ const rosterSchema = z.object({
   isUnmanaged: z.boolean().optional(),
   /** Replicas to replace, as tenant/timeline. */
   repair: z.array(z.string()).optional(),
+  /** Identifies the restart that the operator has decided on for `repair`. Absent if the operator has decided on no restart. */
+  repairId: z.string().max(REPAIR_ID_LENGTH_MAX).optional(),
   /** `hasTimelines`: whether the cluster has any timelines. `namesAllTimelines`: whether the field `timelines` lists all of them. */
   hasTimelines: z.boolean().optional(),
   namesAllTimelines: z.boolean().optional(),

@@ -14,6 +14,8 @@ export const TEMP_SUFFIX = '_temptli';
 export const QUARANTINE_DIRECTORY_NAME = 'quarantine';
 /** Exists until a restore of the data directory is complete. */
 export const UNFINISHED_FILE_NAME = 'safekeeper-operator.restore-unfinished';
+/** Names the replicas that `restore` has replaced for the operator's last request. */
+export const REPAIRED_FILE_NAME = 'safekeeper-operator.repaired';
 /** The only file in the directory of a sealed replica. */
 export { SEAL_FILE_NAME } from '../base/seal-name.ts';
 /** A person creates it to end a restore now and start the safekeeper with what there is. */

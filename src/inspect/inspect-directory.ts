@@ -3,6 +3,7 @@ import { describeError } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import {
   QUARANTINE_DIRECTORY_NAME,
+  REPAIRED_FILE_NAME,
   SAFEKEEPER_ID_BYTES_MAX,
   SAFEKEEPER_ID_FILE_NAME,
   TEMP_DIRECTORY_NAME,
@@ -52,6 +53,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   PID_FILE_NAME,
   TOMBSTONE_FILE_NAME,
   UNFINISHED_FILE_NAME,
+  REPAIRED_FILE_NAME,
   TEMP_DIRECTORY_NAME,
   QUARANTINE_DIRECTORY_NAME,
   // File systems and storage systems keep these in the root of a volume.

@@ -40,6 +40,10 @@ export class Debts {
 
   readonly isSealed = (id: TenantTimelineId): boolean => this.open.get(formatTenantTimelineId(id))?.own === 'Sealed';
 
+  wasRestored(id: TenantTimelineId): boolean {
+    return this.restored.has(formatTenantTimelineId(id));
+  }
+
   /** Adds a debt. If the timeline is a debt already, it keeps its first `own` state. */
   add({ tenantId, timelineId }: TenantTimelineId, own: OwnState, hasGeneration?: boolean): void {
     const id = { tenantId, timelineId };

@@ -16,6 +16,7 @@ export interface Placement {
       | 'hasDisk'
       | 'memberSets'
       | 'repair'
+      | 'repairId'
       | 'isManaged'
       | 'holdsUpPeers'
       | 'findsPeersByDns'
@@ -40,7 +41,7 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
       safekeeperId: id === undefined ? undefined : toSafekeeperId(id),
       peerUrls: [...new Set(peers.map(({ url }) => url))],
       hasDisk: async (url) => peers.some((peer) => peer.url === url && isAwaited(roster, peer)),
-      ...(repair.length > 0 && id === roster.id ? { repair } : {}),
+      ...(repair.length > 0 && id === roster.id ? { repair, repairId: roster.repairId } : {}),
       isManaged: roster.isUnmanaged !== true,
       holdsUpPeers: peers.some(({ isSpare, startsLater }) => isSpare !== true && startsLater === true),
       findsPeersByDns: roster.peers.some(hasOnlyName),

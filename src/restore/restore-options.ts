@@ -109,6 +109,8 @@ export interface RestoreOptions {
   readonly checkTimeoutMs?: number | undefined;
   /** Timelines whose replicas are replaced, or restored, even if the check of the disk finds no fault in them. */
   readonly repair?: readonly TenantTimelineId[] | undefined;
+  /** Identifies the operator's request for `repair`, so that each replica is replaced only once for that request. */
+  readonly repairId?: string | undefined;
   readonly files: FileSystem;
   readonly diskUsage: DiskUsageProbe;
   /** For requests to other safekeepers. The caller closes it. */

@@ -10,6 +10,7 @@ import { keepTails } from './keep-tails.ts';
 import { addOutdated } from './outdated.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { createListener } from './peer-server.ts';
+import { openRepairRequest } from './repair-request.ts';
 import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
 import { takeSecondLook } from './second-look.ts';
@@ -55,8 +56,10 @@ export async function restore(
   own: StoppedSafekeeper = stoppedSafekeeper(options),
 ): Promise<RestoreResult> {
   const { mode, dataDirectory } = options;
-  const start = { ...options, own, debts: new Debts() };
+  const debts = new Debts();
   await using _lock = await own.lock();
+  await using request = await openRepairRequest(options, own.lastRepair, debts);
+  const start = { ...options, own, debts, repair: request.open };
   const look = await takeFirstLook(start, signal);
   const departed = look.departedCount === 0 ? {} : { departed: look.departedCount };
   const contents = await own.contents();

@@ -37,6 +37,7 @@ import {
   replaceReplica,
   settleReplacements,
 } from './quarantine.ts';
+import { type RepairMemory, repairMemoryOn } from './repair-request.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { type Tails, tailsOn } from './tail-files.ts';
 
@@ -78,6 +79,7 @@ export interface StoppedSafekeeper {
   /** The timelines with a replica in quarantine, as `tenant/timeline`. */
   listSetAside(): Promise<ReadonlySet<string>>;
   readonly tails: Tails;
+  readonly lastRepair: RepairMemory;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** Seals the timeline. An existing replica is moved to quarantine first. */
@@ -127,6 +129,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     findSetAside: (id, signal) => findSetAside(options, id, signal),
     listSetAside: () => listSetAside(options),
     tails: tailsOn(options),
+    lastRepair: repairMemoryOn(files, dataDirectory, log),
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
     load: async (safekeeperId, signal) => ({
       map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),

@@ -97,6 +97,20 @@ test.each([true, false])('a requested repair reaches the next pod only; reachabl
   expect(learnIdentities(identities, view.status, view.pods, () => undefined)[0]?.badReplicas).toBeUndefined();
 });
 
+test("each of the operator's restarts for a repair has its own id in the roster", () => {
+  const view = viewOf();
+  const timelines = [`${'a'.repeat(32)}/${'b'.repeat(32)}`];
+  const rosterAt = (decidedAt: string, id = 1) => {
+    const repair = { safekeeper: 1, podUid: 'old', timelines, restarts: 1, decidedAt };
+    const status = { ...view.status, protection: { ...view.status.protection, repair } };
+    return create({ ...view, status }, pod(id)).roster;
+  };
+  const [first, second] = ['2030-01-01T00:00:00Z', '2030-01-01T00:01:00Z'];
+  expect(rosterAt(first)).toMatchObject({ repair: timelines, repairId: rosterAt(first)?.repairId ?? 'missing' });
+  expect(rosterAt(second)?.repairId).not.toBe(rosterAt(first)?.repairId);
+  expect(rosterAt(first, 2)?.repairId).toBeUndefined();
+});
+
 test('pods that the operator has not read yet do not make a cluster new', () => {
   const unread = { ...viewOf(), status: {}, identities: [] };
   expect(create(unread, pod(1)).roster).toMatchObject({ isNew: false, isComplete: false });

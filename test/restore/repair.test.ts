@@ -147,6 +147,28 @@ describe('a start', () => {
     expect(readdirSync(join(data.path, 'quarantine'))).toHaveLength(1);
   });
 
+  test("replaces a replica only once for the same request of the operator, unless the disk's note is unreadable", async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, TIMELINES.slice(0, 2), plain);
+    await using second = await startPeer(2, TIMELINES.slice(0, 2), plain);
+    for (const id of TIMELINES.slice(0, 2)) await place(data.path, id, plain);
+    const both = TIMELINES.slice(0, 2).map((id) => ({
+      tenantId: parseTenantId(TENANT)!,
+      timelineId: parseTimelineId(id)!,
+    }));
+    const quarantinedAfter = async (repair: typeof both, repairId: string | undefined) => {
+      await run(data.path, [first, second], { repair, repairId });
+      return readdirSync(join(data.path, 'quarantine')).length;
+    };
+    expect(await quarantinedAfter(both.slice(0, 1), 'a')).toBe(1);
+    expect(await quarantinedAfter(both, 'a')).toBe(2);
+    await expect(quarantinedAfter(both, 'a')).rejects.toThrow('the directory has 2 timelines');
+    expect(await quarantinedAfter(both, 'b')).toBe(4);
+    expect(await quarantinedAfter(both, undefined)).toBe(6);
+    writeFileSync(join(data.path, 'safekeeper-operator.repaired'), '{"repairId":"b"');
+    expect(await quarantinedAfter(both, 'b')).toBe(8);
+  });
+
   test('without enough witnesses goes ahead, and seals the replica whose control file would crash the safekeeper', async () => {
     using data = temporaryData();
     await using first = await startPeer(1, [ID], plain);

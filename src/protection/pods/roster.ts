@@ -61,10 +61,9 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     isNew: isNewCluster(view),
     isComplete: hasAllHolders || (hasSeenMembers && status.protection?.observedEmpty === true),
     isUnmanaged: spec.protection?.injectRestore !== true || whyNotRestartable(view, pod) !== undefined || undefined,
-    repair:
-      repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
-        ? repair.timelines
-        : own?.badReplicas,
+    ...(repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
+      ? { repair: repair.timelines, repairId: `${repair.podUid} ${repair.decidedAt}` }
+      : { repair: own?.badReplicas }),
     acceptedLosses: own?.acceptedLosses,
     hasTimelines: status.protection?.timelines?.exist,
     namesAllTimelines: status.protection?.timelines?.areAllNamed,
@@ -94,6 +93,7 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
   const {
     pod: _pod,
     repair: _repair,
+    repairId: _repairId,
     namesAllTimelines: _names,
     timelines: _timelines,
     ...roster

@@ -1,3 +1,4 @@
+import type { DoneRepair } from '../../../src/restore/repair-request.ts';
 import type { Response, Server } from '../machine/network.ts';
 import { compareLogs, EMPTY_LOG, lastTermOf, type Log, prefixOf } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
@@ -47,6 +48,7 @@ interface Marks {
   readonly copies: Map<Timeline, readonly Replica[]>;
   isUnfinished: boolean;
   isOrdered: boolean;
+  lastRepair?: DoneRepair;
 }
 
 const marks = new WeakMap<Disk, Marks>();

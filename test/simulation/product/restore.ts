@@ -326,6 +326,10 @@ export class Restore {
         }),
       unseal: (id) => change(() => marks.seals.delete(timelineOf(id))),
       removeLeftovers: async () => undefined,
+      lastRepair: {
+        read: async () => marks.lastRepair,
+        write: (done) => change(() => (marks.lastRepair = done)).catch(() => undefined),
+      },
       markUnfinished: () => change(() => (marks.isUnfinished = true)),
       markFinished: () => change(() => (marks.isUnfinished = false)),
       isOrdered: async () => marks.isOrdered,
