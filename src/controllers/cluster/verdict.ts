@@ -143,7 +143,8 @@ function judgeFaults(
     unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
-  if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake, { kind: 'StormBrake' });
+  const brake = holdingBrake(cluster, troubles);
+  if (brake !== undefined && !areAway) return needsYou('StormBrake', brake, { kind: 'StormBrake' });
   if (unnamedCount > 0) return allDisksEmpty(unnamedCount);
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const unreachable = describeAbsent(cluster, views, outages);
@@ -159,6 +160,15 @@ function judgeFaults(
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
   return judgeRedundant(cluster, { counts, detached }, figures, views);
+}
+
+/**
+ * Why the storm brake is on. Undefined also if every degraded timeline is being healed in spite of the brake, which stops neither a rescue
+ * nor the restart that replaces a seal. Releasing the brake would change nothing for those timelines.
+ */
+function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
+  const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
+  return troubles.length > 0 && troubles.every(passes) ? undefined : brake;
 }
 
 /** The conditions and the message of a cluster in which all safekeepers respond, and no timeline is known to lack a replica. */

@@ -35,6 +35,8 @@ const ORDINARY: ReadonlySet<Step[0]> = new Set<Step[0]>([
 const PRECAUTION = /restartPods|replaceVolumesAfter/;
 /** From the end of a pod to the first container of its successor. */
 const SUCCESSOR_S = 120;
+/** A timeline's status may be written this much later than the cluster's. */
+const STATUS_DELAY_S = 0.1;
 const NAMES_LOSS =
   /Lost +(?!no commit)\S|Unknown .*commits|acknowledged commits|[Cc]ommits .*(lost|missing)|lose .*commits/;
 
@@ -55,6 +57,7 @@ export class AdviceChecks {
     this.reports = reports;
     this.findings = findings;
     world.kubernetes.observers.add(({ plural }) => {
+      if (plural === 'safekeeperclusters') void this.checkBrake();
       if (plural === 'safekeepertimelines' && this.isLossNamed)
         for (const each of world.neon.liveTimelines) this.acceptLoss(each);
     });
@@ -124,6 +127,20 @@ export class AdviceChecks {
     const isStopped = ({ process, initContainer }: Safekeeper) => !process && !initContainer;
     if (!(await world.within(SUCCESSOR_S, () => !running.some(isStopped))))
       this.add('advice stops a safekeeper for good', `${name}: ${world.resources.describe()}`);
+  }
+
+  /** The cluster must not ask a person to release the brake while every timeline says that it heals without that. */
+  private async checkBrake(): Promise<void> {
+    const { neon, resources } = this.world;
+    const isHealing = (message: string) => /^At risk: (The rescue |.*is sealed, and can be restored now)/.test(message);
+    const healsAlone = () => {
+      const messages = neon.liveTimelines.map((each) => resources.objectOf(each)?.status?.message ?? '');
+      return messages.some(isHealing) && messages.every((message) => isHealing(message) || message.startsWith('Safe'));
+    };
+    if (!resources.status.message?.includes('raise spec.recovery.maxLost') || !healsAlone()) return;
+    const detail = resources.describe();
+    await this.world.pass(STATUS_DELAY_S);
+    if (healsAlone()) this.add('a brake that holds nothing back causes a needless question', detail);
   }
 
   /** The simulated person knows the members, but a real one pastes the patch. */

@@ -35,6 +35,7 @@ const SECOND_BEST = new Set([
   'a rescue ends in its last resort',
   'a shorter copy causes a needless question',
   'an abandoned rescue causes a needless question',
+  'a brake that holds nothing back causes a needless question',
 ]);
 
 /** A new check counts as harm until somebody has graded it. */
