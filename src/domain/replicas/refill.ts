@@ -155,8 +155,12 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
       `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
+  const refill =
+    hollow.status?.computes === 0
+      ? 'A compute could send this replica its missing WAL, but is connected only to other members so far'
+      : 'A compute is connected, and sends this replica its missing WAL';
   return (
-    `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, and sends this replica its missing WAL: ${missing}. ` +
-    'Until that is done, the replica votes with incomplete WAL, so commits can be lost.'
+    `Safekeeper ${hollow.id}: ${hollow.message}. ${refill}: ${missing}. ` +
+    'Until that WAL has arrived, the replica votes with incomplete WAL, so commits can be lost.'
   );
 }

@@ -35,7 +35,7 @@ describe('a replica that a compute created again without generations', () => {
   const leader = present({ compute: 'Streaming', commitLsn: 1_000 });
   const hollow = { 1: leader, 2: leader, 3: present({ flushLsn: 0 }) };
   const HOLLOW = { kind: 'Blocked', reason: 'ReplicaHollow' };
-  const REFILLING = { ...HOLLOW, message: expect.stringContaining('sends this replica its missing WAL') };
+  const REFILLING = { ...HOLLOW, message: expect.stringMatching(/sends? this replica its missing WAL/) };
 
   test('is an alarm without a task for a person while its WAL grows', () => {
     expect(plan(hollow, { sinceMs: NOW_MS - GRACE_MS + 1 })).toMatchObject(REFILLING);
@@ -196,15 +196,11 @@ describe('a replica that a compute created again in a timeline with generations'
     expect(missing.message).toContain('with g#N:');
   });
 
-  test('is refilled by the compute when it has the configuration', () => {
-    const refilling = {
-      message: expect.stringContaining('A compute is connected, and sends this replica its missing WAL'),
-    };
-    expect(
-      plan(
-        { 1: led({ peerHorizonLsn: 600 }), 2: led(), 3: created({ membership, flushLsn: 500 }) },
-        { sinceMs: NOW_MS },
-      ),
-    ).toMatchObject(refilling);
+  test.each([
+    ['Streaming', 'A compute is connected, and sends this replica its missing WAL'],
+    ['None', 'is connected only to other members so far'],
+  ] as const)('is refilled by the compute when it has the configuration (its compute: %s)', (compute, words) => {
+    const replicas = { 1: led({ peerHorizonLsn: 600 }), 2: led(), 3: created({ membership, flushLsn: 500, compute }) };
+    expect(plan(replicas, { sinceMs: NOW_MS })).toMatchObject({ message: expect.stringContaining(words) });
   });
 });
