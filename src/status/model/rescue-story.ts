@@ -202,14 +202,23 @@ function whatIsUnknown(entry: RescueEntry) {
  * Only the `restore` of a pod that the rescue restarts takes a replica back from quarantine, and only if it fits the commits that the
  * operator knows. The operator may know none, for example because somebody has deleted the SafekeeperTimeline after the loss.
  */
-function whatQuarantineMayHave({ restarts = [], walLostBytes, committedLsn }: RescueEntry): string | false {
+function whatQuarantineMayHave({
+  restarts = [],
+  walLostBytes,
+  committedLsn,
+  foreignTerm,
+}: RescueEntry): string | false {
   if (restarts.length === 0)
     return (
       walLostBytes > 0 &&
       'whether restore, if it has ever run on these disks, has moved replicas with some of the lost WAL to quarantine/: the rescue leaves those replicas unused'
     );
+  const except =
+    foreignTerm === undefined
+      ? ''
+      : `, except replicas that end in term ${foreignTerm}, because the compute that has started on outdated replicas may have written them; those stay in quarantine`;
   if (walLostBytes > 0)
-    return 'how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods';
+    return `how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods${except}`;
   return (
     parseLsn(committedLsn) === INVALID_LSN &&
     'whether old replicas in quarantine/ have later commits: the rescue leaves those replicas unused, because the operator knows no commit to compare them with'

@@ -57,7 +57,10 @@ export function isLeftOpenly(world: World, timeline: Timeline, plan: RescueEntry
     .texts.join();
   const hasIt = (log: Log | undefined) => log !== undefined && commonLength(log, left) >= left.end;
   const isInQuarantine = world.neon.safekeepers.some(({ disk }) => hasIt(setAsideOf(disk, timeline)?.log));
+  const [, refusedTerm] = /except replicas that end in term (\d+)/.exec(unknown) ?? [];
+  const isRefused = (log: Log | undefined) => hasIt(log) && `${log!.history.at(-1)?.term}` === refusedTerm;
   return (
+    world.neon.safekeepers.some(({ disk }) => isRefused(setAsideOf(disk, timeline)?.log)) ||
     (/survivor's last segment|does not read that storage|the rescue cannot use/.test(unknown) &&
       hasIt(timeline.remoteFrom(parsePosition(plan.lsn)))) ||
     (unknown.includes('partial segments') && world.neon.bucket?.partialsOf(timeline).some(({ log }) => hasIt(log))) ||

@@ -53,6 +53,12 @@ test('a plan without any known commit says that it leaves replicas in quarantine
   expect(told({ committedLsn: '0/0' })['Unknown']).not.toContain('quarantine');
 });
 
+test("a plan that refuses a compute does not promise the replicas in quarantine that end in the compute's term", () => {
+  const plan = { restarts: [1], walLostBytes: 1 };
+  expect(told({ ...plan, foreignTerm: '7' })['Unknown']).toMatch(/quarantine.* except replicas that end in term 7/);
+  expect(told(plan)['Unknown']).not.toContain('except');
+});
+
 test('a pageserver that has restarted since the last read may have forgotten commits', () => {
   expect(told({ times: RESTARTED })).toMatchObject({
     Lost: expect.stringMatching(/^perhaps .* restarted at 02:23:00 UTC$/),
