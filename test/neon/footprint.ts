@@ -1,3 +1,4 @@
+import { OPERATOR_YOUNG_BYTES } from '../../src/cli/process/v8-tuning.ts';
 import type { Kubernetes } from './kubernetes.ts';
 
 const METRICS_URL = 'http://127.0.0.1:8080/metrics';
@@ -9,7 +10,9 @@ const STORED = [
 ];
 /** By how much each figure may differ from one third of a run to the next. */
 const TOLERANCES = {
-  'MiB resident': 16,
+  // V8 grows its space for new objects in a busy moment, and shrinks it in a calm one. The tolerance is that space's whole size.
+  'MiB of young space': OPERATOR_YOUNG_BYTES / 2 ** 20,
+  'MiB resident besides': 16,
   'MiB of live heap': 4,
   descriptors: 8,
   timers: 8,
@@ -29,8 +32,10 @@ export async function readFootprint(kubernetes: Kubernetes): Promise<Footprint> 
     if (line === undefined) throw new Error(`the operator has no metric ${name}`);
     return Number(line.slice(name.length));
   };
+  const youngBytes = heap.find((space) => space.space_name === 'new_space')!.physical_space_size;
   return {
-    'MiB resident': valueOf('process_resident_memory_bytes') / 2 ** 20,
+    'MiB of young space': youngBytes / 2 ** 20,
+    'MiB resident besides': (valueOf('process_resident_memory_bytes') - youngBytes) / 2 ** 20,
     'MiB of live heap': heap.reduce((sum, space) => sum + space.space_used_size, 0) / 2 ** 20,
     descriptors: valueOf('process_open_fds'),
     timers: valueOf('nodejs_active_resources{type="Timeout"}'),
