@@ -6,6 +6,7 @@ import { type JoinProbe, searchJoin } from '../../domain/history/find-join.ts';
 import type { Ingested } from '../../domain/history/ingested.ts';
 import { possibleJoinsOf, unseenForkOf } from '../../domain/history/joined.ts';
 import { hasWal, relate } from '../../domain/history/history.ts';
+import { mayStreamOtherHistory } from '../../domain/rescue/foreign-compute.ts';
 import type { Holder } from '../../domain/history/windows.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
@@ -50,7 +51,7 @@ export async function withPageserverCommits(
   signal: AbortSignal,
 ): Promise<Observation> {
   const { tracking } = context;
-  if (ingested === undefined || !isHistoryInDoubt(context, observation)) {
+  if (ingested === undefined || !isHistoryInDoubt(context, observation, ingested)) {
     tracking.keepSharedCommits(undefined);
     return ingested === undefined ? untilPageserverIsRead(context, observation) : observation;
   }
@@ -105,8 +106,8 @@ function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, 
  * operator sees or suspects two different histories. Waiting until a rescue is planned would be too late: the first plan could then give up
  * the history that the pageserver has.
  */
-function isHistoryInDoubt(context: ReconcileContext, observation: Observation): boolean {
-  if (hasOpenRescue(context)) return true;
+function isHistoryInDoubt(context: ReconcileContext, observation: Observation, ingested: Ingested): boolean {
+  if (hasOpenRescue(context) || mayStreamOtherHistory(observation, ingested)) return true;
   const { baseline } = context.record.positions;
   if (baseline === undefined) return false;
   return (

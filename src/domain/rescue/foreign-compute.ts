@@ -1,5 +1,5 @@
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
-import type { ReplicaStatus } from '../observation.ts';
+import { answersOf, type Observation, type ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../history/history.ts';
@@ -7,7 +7,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term, TermLsn } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 import { reachesPageserver } from '../replicas/pageserver-position.ts';
-import { differsFromPageserver, hasFed } from '../history/ingested.ts';
+import { differsFromPageserver, hasFed, type Ingested } from '../history/ingested.ts';
 
 // Recognizes a compute that has started on outdated replicas, and so writes WAL that differs from the pageserver's. The code calls such a
 // compute *foreign*. A rescue must not let it write to the new replicas.
@@ -189,6 +189,15 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
   const elected = termHistory?.at(-1);
   if (compute !== 'Streaming' || elected?.term !== term) return false;
   return sharedCommit?.continuity === 'Yes' && sharedCommit.lsn >= elected.lsn && sharedCommit.askedLsn >= flushLsn;
+}
+
+/**
+ * Whether a compute streams to replicas that all end before the pageserver's position. Their commits must then be compared with the
+ * pageserver's before a rescue is planned, because only that comparison can prove the compute's history to {@link endsBeforePageserver}.
+ */
+export function mayStreamOtherHistory(observation: Observation, { highestLsn }: Ingested): boolean {
+  const logs = answersOf(observation).flatMap(({ status }) => (hasWal(status) ? status : []));
+  return logs.some(({ compute }) => compute === 'Streaming') && logs.every(({ flushLsn }) => flushLsn < highestLsn);
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {

@@ -33,6 +33,7 @@ const SECOND_BEST = new Set([
   'a rescue leaves WAL that its plan has named',
   'a replica that only lags has to be repaired',
   'a rescue ends in its last resort',
+  'a plan refuses a compute that a commit would clear',
   'a shorter copy causes a needless question',
   'an abandoned rescue causes a needless question',
   'a brake that holds nothing back causes a needless question',

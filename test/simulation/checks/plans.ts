@@ -47,6 +47,21 @@ export function* checkPlan(
     yield { kind: 'a plan counts commits that never were', detail };
 }
 
+/** A plan must not refuse a compute if the pageserver has that compute's last commit on each replica that is left. */
+export function* checkRefusal({ neon, pageserver }: World, timeline: Timeline, plan: RescueEntry): Generator<Finding> {
+  const { log, memory, second } = pageserver!.of(timeline);
+  if (plan.foreignTerm === undefined || timeline.hasEverForked || second !== undefined) return;
+  const left = neon.safekeepers.flatMap((each) => each.replica(timeline) ?? []).filter((each) => each.log.end > 0);
+  const provesCompute = ({ log: own, start = 0, damage, isCorrupt }: (typeof left)[number]) =>
+    !damage &&
+    !isCorrupt &&
+    own.history.at(-1)?.term === Number(plan.foreignTerm) &&
+    own.end > Math.max(own.history.at(-1)!.start, start) + 1 &&
+    commonLength(own, prefixOf(log, memory)) === own.end;
+  if (left.length > 0 && left.every(provesCompute))
+    yield { kind: 'a plan refuses a compute that a commit would clear', detail: JSON.stringify(plan) };
+}
+
 /**
  * Whether the plan has said where it leaves this WAL, and it is still there. A rescue does not look into the segment that a survivor's
  * file hides, nor at disks from before the timeline began again, nor at those that it has no baseline for.

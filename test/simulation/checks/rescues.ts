@@ -11,7 +11,7 @@ import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { JoinChecks } from './joins.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
-import { checkPlan, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
+import { checkPlan, checkRefusal, describeLeft, isLeftOpenly, storedEnd } from './plans.ts';
 import { ROUND_S } from './record.ts';
 import { ShardChecks } from './shards.ts';
 import { Lately } from './spell.ts';
@@ -248,6 +248,7 @@ export class RescueChecks {
     const [before, entry] = [this.shown.get(timeline), rescueOf(world, timeline)];
     if (entry === undefined) return void this.shown.delete(timeline);
     this.shown.set(timeline, entry);
+    if (before === undefined && entry.phase === 'Planned') yield* checkRefusal(world, timeline, entry);
     if (isUnderWay(entry) && before?.startedAt !== entry.startedAt) {
       const plan = before?.id === entry.id ? before : entry;
       const { metadata, status } = world.resources.objectOf(timeline)!;
