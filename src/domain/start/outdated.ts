@@ -33,10 +33,13 @@ export function whyOutdated(
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // Check whether the replica has lost commits that it once had. If one history has replaced another, the member's stored commit position
-  // may still belong to the old history. A replica that lags in the new history then cannot be told from one that was rolled back, so it
-  // must not vote either.
-  const hasLost = own.flushLsn < commitLsn && (own.flushLsn < baseline.endLsn || baseline.conflict !== undefined);
+  // Check whether the replica has lost commits that it once had. The member's stored commit position can lie after the baseline's end, for
+  // example at a rescue's seed. If one history has replaced another, that position may still belong to the old history, so a replica with
+  // all of the new history is accepted. A replica that lags in the new history cannot be told from one that was rolled back, and must not
+  // vote.
+  const hasNewHistory =
+    baseline.replacedBytes !== undefined && baseline.conflict === undefined && own.flushLsn >= baseline.endLsn;
+  const hasLost = own.flushLsn < commitLsn && !hasNewHistory;
   return (
     findContradiction(withFurtherMembers(baseline, members ?? [...replicas.keys()], [id]), own) ??
     (hasLost

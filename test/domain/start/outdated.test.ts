@@ -26,6 +26,14 @@ test.each([
 });
 
 test.each([
+  ['no history has replaced another', {}, true],
+  ['that commit may be of a replaced history', { replacedBytes: 50n }, false],
+])("a replica with the whole baseline lacks its member's last commit: %s", (_name, more, isOutdated) => {
+  const positions = { baseline: { ...baseline, ...more }, replicas: new Map([[id(1), { commitLsn: 1_500n }]]) };
+  expect(whyOutdated(upTo(1_200).status, id(1), positions, [1, 2, 3].map(id)) !== undefined).toBe(isOutdated);
+});
+
+test.each([
   ['its term is the older one where they diverge', written(900, [3, 100]), {}, false],
   ['its term began twice', written(800, [3, 100], [5, 650]), {}, false],
   ['its term is later, but not the last', written(5_000, [3, 100], [4, 650]), {}, false],
