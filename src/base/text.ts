@@ -85,3 +85,7 @@ export function shellWord(text: string): string {
 export function shellWordsOf(command: string): string[] {
   return command.match(/(?:\\'|[^\s']|'[^']*')+/g) ?? [];
 }
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,8 +1,9 @@
+import { capitalize } from '../base/text.ts';
 import { assertNever } from '../base/assert.ts';
 import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
-import { ASK_PEERS, capitalize, explainOfWal } from './explain-wal.ts';
+import { ASK_PEERS, explainOfWal } from './explain-wal.ts';
 import { type DirectoryFinding, type Finding, needOfCopy, type Segments, type TimelineFinding } from './finding.ts';
 import type { TimelineReport } from './report.ts';
 import { ANYWHERE, describeAdvice, MENTIONS } from '../domain/advice.ts';

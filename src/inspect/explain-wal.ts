@@ -1,3 +1,4 @@
+import { capitalize } from '../base/text.ts';
 import { assertNever } from '../base/assert.ts';
 import { formatLsn } from '../domain/lsn.ts';
 import type { WalBreak } from '../safekeeper/wal/verify-wal.ts';
@@ -6,10 +7,6 @@ import { POSTGRES_VERSIONS } from '../safekeeper/wal/wal-page.ts';
 import type { TimelineFinding } from './finding.ts';
 
 export const ASK_PEERS = 'Before you remove anything, compare the end of this WAL with the flush_lsn of the peers.';
-
-export function capitalize(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
 
 type WalFinding = Extract<
   TimelineFinding,

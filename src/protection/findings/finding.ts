@@ -1,3 +1,4 @@
+import { capitalize } from '../../base/text.ts';
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import { PROTECTED, type ProtectionStatus, type StoredFinding } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
@@ -82,7 +83,7 @@ export function setting(protection: object): Action {
 }
 
 export function finding(reason: Finding['reason'], message: string, advice: Steps): Finding {
-  return { reason, message: cut(message.charAt(0).toUpperCase() + message.slice(1)), advice };
+  return { reason, message: cut(capitalize(message)), advice };
 }
 
 export function storeFindings(findings: readonly Finding[], { name, namespace }: Named): StoredFinding[] {

@@ -1,3 +1,4 @@
+import { capitalize } from '../../../base/text.ts';
 import { cut } from '../../../api/bounds.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { rescueOf, storeRescue } from '../../../api/stored-rescue.ts';
@@ -270,7 +271,7 @@ function describeProblem(
 ): string | undefined {
   const { problem, action } = obstacle ?? late ?? {};
   if (problem === undefined) return undefined;
-  return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
+  return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${capitalize(problem)}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
 }
 
 function describeLate(observed: Observed, step: RescueStep, doing: string): RescueObstacle {
