@@ -85,6 +85,8 @@ export class Neon extends EventEmitter<Events> {
 
   constructor(options: NeonOptions, time: Time, random: Random) {
     super();
+    // Every pod listens.
+    this.setMaxListeners(100);
     this.options = options;
     this.time = time;
     this.random = random;
