@@ -13,6 +13,7 @@ const REFILL_MIB = 1_024;
 const LAG_MIB = 64;
 const LAG_BYTES_PER_SECOND = 10 * 2 ** 20;
 const WINDOW_S = 5;
+const SAMPLE_S = 0.5;
 
 interface Window {
   readonly fromS: number;
@@ -46,6 +47,18 @@ function median(values: readonly number[]): number {
 
 function perSecond(timesS: readonly number[], { fromS, untilS }: Window): number {
   return timesS.filter((atS) => fromS <= atS && atS < untilS).length / (untilS - fromS);
+}
+
+/** Prints how busy the cores are in the median of short samples. An average would include the fence's pause, in which the database rests. */
+async function withCores(site: Site, when: string, work: () => Promise<unknown>): Promise<void> {
+  const samples: number[] = [];
+  let cores = busyCores();
+  const timer = setInterval(() => {
+    samples.push(cores());
+    cores = busyCores();
+  }, 1_000 * SAMPLE_S);
+  await work().finally(() => clearInterval(timer));
+  site.measure(`busy cores ${when}`, median(samples));
 }
 
 /** The longest pause of each round, in seconds. */
@@ -210,22 +223,24 @@ export const LOAD_HISTORIES: Readonly<Record<string, History>> = {
       for (let round = 0; round < ROUNDS; round++) {
         const safekeeper = site.safekeeper(IDS[round % IDS.length]!);
         await safekeeper.replaceDisk();
-        const cores = busyCores();
-        refills.push(await timed(() => safekeeper.start()));
-        site.measure('busy cores during a refill', cores());
+        refills.push(await timed(() => withCores(site, 'during a refill', () => safekeeper.start())));
         site.measure('seconds for a refill', safekeeper.lastRestoreS);
         await site.untilWhole();
         await main.untilLevel();
-        const atRest = busyCores();
-        rests.push(await timed(() => sleep(WINDOW_S)));
-        site.measure('busy cores without one', atRest());
+        rests.push(await timed(() => withCores(site, 'without one', () => sleep(WINDOW_S))));
       }
       const timesS = await pgbench.stop();
       const usual = (round: number) => (perSecond(timesS, rests[round]!) + perSecond(timesS, rests[round + 1]!)) / 2;
       const ratios = refills.map((refill, round) => perSecond(timesS, refill) / usual(round));
       compareThroughput(site, 'of the throughput during a refill', ratios);
-      for (const { fromS, untilS } of refills)
-        site.measure('seconds of paused commits', longestGap(timesS, fromS, untilS));
+      const pauses = refills.map(({ fromS, untilS }) => longestGap(timesS, fromS, untilS));
+      const pausedShares = refills.map(({ fromS, untilS }, round) => pauses[round]! / (untilS - fromS));
+      site.measure('seconds of paused commits', Math.max(...pauses));
+      site.measure('of a refill is that pause', median(pausedShares));
+      site.measure(
+        'of the throughput outside that pause',
+        median(ratios.map((ratio, round) => ratio / (1 - pausedShares[round]!))),
+      );
     },
   },
 
