@@ -245,6 +245,8 @@ class Game {
 
   private async expectSameAfterRestart(): Promise<void> {
     const { world, referee } = this;
+    // The operator may have just begun to restart pods, and that ends with or without its own restart.
+    if (world.resources.status.state === 'Restarting') await world.within(ROUND_S, () => world.resources.saysSafe);
     const [before, said] = [this.outcome(), world.resources.describe()];
     const repairedAtMs = () => Date.parse(world.resources.status.protection?.repair?.decidedAt ?? '');
     const lastRepairMs = repairedAtMs();
