@@ -164,6 +164,15 @@ export function parseRestoreReport(text: string): RestoreReport | undefined {
   return parseJson(reportSchema, text);
 }
 
+const doneSchema = z.object({ repairId: z.string(), timelines: z.array(z.string()) });
+/** The timelines, as `tenant/timeline`, whose replicas `restore` has replaced for one request of the operator. */
+export type DoneRepair = z.output<typeof doneSchema>;
+
+/** Returns undefined unless the text is a valid note of a finished repair. */
+export function parseDoneRepair(text: string): DoneRepair | undefined {
+  return parseJson(doneSchema, text);
+}
+
 function parseJson<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
   // Empty text is the usual case. Return early, because the exception from `JSON.parse` would take longer than all the rest of this
   // function.

@@ -1,21 +1,15 @@
 import { join } from 'node:path';
-import * as z from 'zod';
+import { type DoneRepair, parseDoneRepair } from '../api/roster.ts';
 import { describeError } from '../base/failure.ts';
-import { parseJson } from '../base/json.ts';
 import type { Logger } from '../base/log.ts';
 import { REPAIRED_FILE_NAME } from '../disk/data-directory.ts';
 import { readSmallFile, writeFileDurably } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
-import type { Debts } from './debts.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 // The operator asks for a repair in the pod's roster, and takes the request back when it has seen the result. If the operator stops before
 // that, the pod's next start gets the same request. Only the disk can then tell that the replicas were already replaced.
-
-const doneSchema = z.object({ repairId: z.string(), timelines: z.array(z.string()) });
-/** The timelines, as `tenant/timeline`, whose replicas `restore` has replaced for one request of the operator. */
-export type DoneRepair = z.output<typeof doneSchema>;
 
 /** A request names at most 1,000 timelines, which take 68 KB. */
 const FILE_BYTES_MAX = 1024 * 1024;
@@ -33,7 +27,7 @@ export function repairMemoryOn(files: FileSystem, dataDirectory: string, log: Lo
   return {
     read: () =>
       readSmallFile(files, path, FILE_BYTES_MAX)
-        .then((bytes) => (bytes === undefined ? undefined : doneSchema.parse(parseJson(Buffer.from(bytes).toString()))))
+        .then((bytes) => (bytes === undefined ? undefined : parseDoneRepair(Buffer.from(bytes).toString())))
         .catch(() => undefined),
     write: (done) =>
       writeFileDurably(files, path, Buffer.from(JSON.stringify(done))).catch((error: unknown) =>
@@ -54,7 +48,7 @@ export interface RepairRequest extends AsyncDisposable {
 export async function openRepairRequest(
   { repair = [], repairId }: Pick<RestoreOptions, 'repair' | 'repairId'>,
   memory: RepairMemory,
-  debts: Debts,
+  debts: { wasRestored(id: TenantTimelineId): boolean },
 ): Promise<RepairRequest> {
   if (repairId === undefined) return { open: repair, [Symbol.asyncDispose]: async () => undefined };
   const last = await memory.read();

@@ -1,4 +1,4 @@
-import type { DoneRepair } from '../../../src/restore/repair-request.ts';
+import type { DoneRepair } from '../../../src/api/roster.ts';
 import type { Response, Server } from '../machine/network.ts';
 import { compareLogs, EMPTY_LOG, lastTermOf, type Log, prefixOf } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
