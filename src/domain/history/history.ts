@@ -112,6 +112,20 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
+ * The fork at the log's own beginning, if a compute has begun the timeline again on that log while the history went on too. Undefined
+ * unless both have commits after that LSN. In the result, `own` describes the history, and `other` the log. The two may have the same term,
+ * because a compute on empty replicas counts its terms from 1 again.
+ */
+export function forkAtBeginning(history: History, log: Log): Fork | undefined {
+  const [lsn, endLsn] = [beginOf(log), minLsn(log.commitLsn, log.flushLsn)];
+  if (!beginsLater(log, history) || minLsn(endLsn, history.endLsn) <= lsn) return undefined;
+  const [own, other] = [writerAt(history.terms, lsn), writerAt(log.termHistory ?? [], lsn)];
+  if (own === undefined || other === undefined) return undefined;
+  const fingerprint = own.term === other.term ? history.fingerprint : undefined;
+  return { lsn, own: { term: own.term, lsn: history.endLsn }, other: { term: other.term, lsn: endLsn }, fingerprint };
+}
+
+/**
  * Where two logs diverge, judged by their complete term histories. The logs are compared in both directions with {@link forkFrom}, and a
  * fork counts only if both comparisons find one. The reason is that a replica which was rebuilt from remote storage lacks its earlier
  * terms, and so may seem to differ in one direction only.

@@ -9,6 +9,7 @@ import {
   beginsEarlier,
   beginsLater,
   type Fork,
+  forkAtBeginning,
   forkBetween,
   forkFrom,
   hasWal,
@@ -53,7 +54,8 @@ export function findConflict(
   for (const log of logs) {
     const isExposed = !fitting.includes(log);
     const fork =
-      fitting.flatMap((each) => forkBetween(each, log) ?? [])[0] ?? (isExposed ? exactFork(known, log) : undefined);
+      fitting.flatMap((each) => forkBetween(each, log) ?? [])[0] ??
+      (isExposed ? exactFork(known, fitting, log) : undefined);
     if (fork === undefined || isDecided(known, fork, isExposed)) continue;
     const isOnlyHollow = isReplaced || (isExposed && fork.other.term > fork.own.term && !mayRepair);
     if (isOnlyHollow && !isFollowed(log, fork, ingested)) continue;
@@ -138,11 +140,17 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 
 /**
  * Where the log diverges from the baseline. Undefined if that is not known exactly, because the log may have diverged before the
- * oldest term that the baseline keeps.
+ * oldest term that the baseline keeps. A log that begins later than the baseline diverges at its own beginning. The logs that fit the
+ * baseline (`fitting`) are asked first who wrote there, because they have all terms, and may have later commits.
  */
-function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
-  const fork = known === undefined ? undefined : forkFrom(known, log);
-  return fork?.lsn === known?.terms[0]?.lsn && fork?.fingerprint === undefined ? undefined : fork;
+function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
+  if (known === undefined) return undefined;
+  if (beginsLater(log, known)) {
+    const histories = [...fitting.map((each) => historyOf(each, Infinity)), known];
+    return histories.flatMap((each) => forkAtBeginning(each, log) ?? [])[0];
+  }
+  const fork = forkFrom(known, log);
+  return fork?.lsn === known.terms[0]?.lsn && fork?.fingerprint === undefined ? undefined : fork;
 }
 
 /**
@@ -162,12 +170,16 @@ function cutBack(
   { lsn: endLsn, own, other, fingerprint }: Fork,
   logs: readonly [Log, ...Log[]],
 ): Baseline {
+  // A log that begins at the fork does not know which terms wrote the WAL before it.
+  const terms = beginsLater(logs[0], known)
+    ? known.terms.filter((each) => each.lsn < endLsn)
+    : baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms;
   return {
     ...known,
     endLsn,
     commitLsn: minLsn(known.commitLsn, endLsn),
     term: logs.map(({ lastLogTerm }) => lastLogTerm).reduce(maxTerm, known.term),
-    terms: baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms,
+    terms,
     fingerprint: fingerprint ?? lastUpTo(endLsn, [known.fingerprint]),
     replacedBytes: undefined,
     conflict: own.term < other.term ? [own, other] : [other, own],

@@ -29,3 +29,16 @@ test.each([
   const conflict = findConflict(known, logs, true, { wallTimeMs: 0 });
   expect(proposeHistory(conflict, logs, position(2_000n))).toMatchObject({ endLsn: 2_000n, replacedBytes });
 });
+
+test.each([
+  ['another term', 2],
+  ['the same term', 1],
+])('commits on a replica that was begun again in %s conflict with those of the old timeline', (_name, term) => {
+  const old = written(2_000, [1, 100], [3, 700]);
+  const conflictWith = (again) => findConflict(baselineOf(old), [old, again].map(logOf), true, { wallTimeMs: 0 });
+  const conflict = conflictWith(written(900, [term, 500]));
+  expect(conflict).toMatchObject({ endLsn: 500n, terms: [{ term: 1n, lsn: 100n }] });
+  expect(conflict?.conflict).toContainEqual({ term: BigInt(term), lsn: 900n });
+  expect(conflict?.conflict).toContainEqual({ term: 1n, lsn: 2_000n });
+  expect(conflictWith(written(500, [term, 500]))).toBeUndefined();
+});
