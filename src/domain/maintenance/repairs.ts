@@ -122,8 +122,8 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 
 /**
  * Whether safekeeper `survivor` may be restarted for the rescue of another timeline, before anybody has decided on this timeline's rescue.
- * - If a person could begin this rescue now, the restart is allowed unless a compute could be elected with the vote of a hollow or empty
- *   replica while `survivor` is down.
+ * - If a person could begin this rescue now, a hollow or empty replica forbids the restart in two cases: a compute could be elected with
+ *   that replica's vote while `survivor` is down, or a compute could be committing on that replica and `survivor` right now.
  * - Otherwise that decision may never come. The restart is then allowed only if it brings the other timeline's quorum back.
  */
 function maySurvivorStop(
@@ -137,7 +137,8 @@ function maySurvivorStop(
   // Sealed and corrupt replicas do not vote. A damaged one does, and can complete the majority of a replica that is hollow or empty.
   const isCorrupt = (id: SafekeeperId) => broken.includes(id) && !having.includes(id);
   const voters = sets.flat().filter((id) => id !== survivor && isUp(id) && !sealed.includes(id) && !isCorrupt(id));
-  return !areMajority(voters, sets) || voters.every((id) => witnesses.includes(id) || broken.includes(id));
+  const isAtRest = !areMajority(voters, sets) && !areMajority(having, sets);
+  return isAtRest || voters.every((id) => witnesses.includes(id) || broken.includes(id));
 }
 
 /**

@@ -8,7 +8,7 @@ const ids = (...numbers: number[]) => numbers.map(safekeeperId);
 
 function judged(key: string, more: Partial<TimelineVerdict>): JudgedTimeline {
   const all = ids(1, 2, 3);
-  const verdict = { conditions: [], sets: [all], memberCount: 3, serving: all, unanswered: [], ...more };
+  const verdict = { conditions: [], sets: [all], memberCount: 3, serving: all, having: all, unanswered: [], ...more };
   return { name: { key }, verdict: verdict as TimelineVerdict, isStale: false, involves: () => true };
 }
 
@@ -38,9 +38,11 @@ test("a rescue leaves another timeline's survivor running until that is decided 
   // All are hollow, and the plan keeps one of them.
   expect(restarted(stopped, { isRescuable: true, witnesses: [], survivors: [2, 1] })).toEqual([]);
   expect(restarted(stopped, { isRescuable: true, witnesses: [], survivors: [2] })).toEqual([1]);
-  // No decision is possible, or the one bad voter is no majority.
+  // A compute may be committing on the survivor and the hollow replica.
+  expect(restarted(stopped, { isRescuable: true, sealed: ids(2), having: ids(1, 3) })).toEqual([]);
+  // No decision is possible, or the one bad voter is empty and no majority.
   expect(restarted(stopped)).toEqual([1]);
-  expect(restarted(stopped, { isRescuable: true, sealed: ids(2) })).toEqual([1]);
+  expect(restarted(stopped, { isRescuable: true, sealed: ids(2), having: ids(1) })).toEqual([1]);
 });
 
 test('a damaged last replica does not keep its safekeeper from replacing the seal of another timeline', () => {
