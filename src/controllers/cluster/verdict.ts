@@ -164,11 +164,13 @@ function judgeFaults(
 
 /**
  * Why the storm brake is on. Undefined also if every degraded timeline is being healed in spite of the brake, which stops neither a rescue
- * nor the restart that replaces a seal. Releasing the brake would change nothing for those timelines.
+ * nor the restart that replaces a seal. Releasing the brake would change nothing for those timelines, nor for a timeline that only waits
+ * for an unreachable safekeeper, such as the one that the rescue restarts.
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
-  return troubles.length > 0 && troubles.every(passes) ? undefined : brake;
+  const lacking = troubles.filter((trouble) => passes(trouble) || trouble.ready !== 'ReplicaUnreachable');
+  return lacking.length > 0 && lacking.every(passes) ? undefined : brake;
 }
 
 /** The conditions and the message of a cluster in which all safekeepers respond, and no timeline is known to lack a replica. */
