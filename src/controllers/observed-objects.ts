@@ -15,8 +15,8 @@ import { memoized } from './state/shared.ts';
 // Collects the states of clusters and timelines for the metrics.
 
 /**
- * Yields the state of every timeline of every usable cluster. Then yields the state of each SafekeeperTimeline that reports on none of
- * those timelines, for example because its cluster is unusable. Timelines in the same state share one result object.
+ * Yields the state of every timeline of every usable cluster. Then yields the state of each remaining SafekeeperTimeline object, for
+ * example an object whose cluster is unusable. Timelines in the same state share one result object.
  */
 export function* observeTimelines(
   registry: ClusterRegistry,

@@ -205,7 +205,7 @@ export async function runControllers(
     protectionController.enqueue(key, 'user');
     if (change !== 'Other') clusterController.enqueue(key, 'user');
     if (change !== 'Ended') return;
-    // Update the status without waiting for the next scan, which may hang on the safekeeper that has just stopped.
+    // A safekeeper's container has stopped. Update the status without waiting for the next scan, which may hang on that safekeeper.
     summary.prioritize(key);
     summaryController.enqueue(key, 'user');
   };

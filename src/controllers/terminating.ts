@@ -24,11 +24,11 @@ export function judgeTerminating(
   const afterMs = sinceMs + DELETION_TIMEOUT_MS - clock.wallTimeMs();
   // Cap the wait, so that a clock that is far behind cannot postpone the check for long.
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
-  const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
+  const holder = finalizers.length === 0 ? '' : `, and is held up by the finalizer ${finalizers.join(', ')}`;
   const result =
     kind === TIMELINE_NAMES.kind
       ? 'the operator no longer uses this object'
       : 'the operator no longer restores replicas in this cluster';
-  const message = `the deletion of this object began at ${formatTimestamp(sinceMs)}${holder}: ${result}.`;
+  const message = `the deletion of this object began at ${formatTimestamp(sinceMs)}${holder}. So ${result}.`;
   return { kind: 'Held', message };
 }

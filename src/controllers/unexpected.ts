@@ -16,9 +16,9 @@ export function isUnexpected(error: unknown): boolean {
  */
 export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
-    return `The operator has been getting an error for a minute, so ${stops}: ${describeError(error)}. It tries again by itself.`;
+    return `The operator has been getting an error for a minute, so ${stops}: ${describeError(error)}. The operator tries again by itself.`;
   }
-  return `An unexpected error in the operator has occurred, so ${stops}: ${describeError(error)}. It tries again by itself. Please report this message with the operator's log.`;
+  return `An unexpected error in the operator has occurred, so ${stops}: ${describeError(error)}. The operator tries again by itself. Please report this message with the operator's log.`;
 }
 
 export interface UnexpectedOptions {

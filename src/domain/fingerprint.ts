@@ -37,9 +37,9 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * The pageserver's latest commit time in the WAL before the replica's last commit. If `earlierUs` equals `timeUs`, the commit with that
-   * time comes before the replica's last commit in the WAL, so its later time does not prove a different history (see `compareMarks`). Set
-   * only if `timeUs` comes from the pageserver, and is later than the time of the replica's last commit.
+   * Set only if `timeUs` comes from the pageserver, and is later than the time of the replica's last commit. It is the latest commit time
+   * that the pageserver has in the WAL before the replica's last commit. If `earlierUs` equals `timeUs`, the two commits may merely be out
+   * of time order in the same WAL, so the later time does not prove a different history (see `compareMarks`).
    */
   readonly earlierUs?: bigint | undefined;
 }

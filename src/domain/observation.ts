@@ -44,7 +44,7 @@ export interface ReplicaStatus extends LogPosition {
   readonly hasLoweredStart?: true;
   /** The digests of the replica's WAL that the operator has read together with this status. */
   readonly fingerprints?: readonly Fingerprint[];
-  /** Whether the pageserver has this replica's last commit. Set only while the timeline's history is in doubt. */
+  /** Whether the pageserver has this replica's last commit. Set only while it is uncertain whether the two have the same history. */
   readonly sharedCommit?: SharedCommit;
 }
 

@@ -36,8 +36,9 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Before it restarts a pod, the operator requires a read of each of that safekeeper's timelines that is newer than this monotonic time.
-   * This time stays fixed while the restart waits. Otherwise the first reads could be too old by the time the last ones finish.
+   * A monotonic time. Before the operator restarts a pod, it must have read each timeline of that pod's safekeeper after this time. The
+   * time stays fixed while the restart waits for the reads. If it moved on, the first reads could be too old by the time the last ones
+   * finish.
    */
   private readsSinceMs: number | undefined;
 

@@ -53,9 +53,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // A pull secret seems to be missing, but the pull may still succeed. So do not begin to leave `restore` out while all pods are gone or
-  // still starting, and none has had the chance to pull the image. After all pods were down, their disks are also especially likely to need
-  // `restore`.
+  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. There is one exception: no pod has tried the
+  // pull yet (`isUntried`), because all pods are gone or still starting. Then keep adding `restore`, unless it is left out already. The
+  // pull may succeed after all, and disks are especially likely to need `restore` after all pods were down.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -66,9 +66,9 @@ function foresee(
 /**
  * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
  *
- * If `restore` keeps the evicted pod's replacement from starting, the operator may have that pod created again without `restore`, because
- * the safekeeper was seen with its replicas just before the eviction. The operator does not do this for any other pod, because that pod's
- * disk may be empty and need `restore`.
+ * If `restore` keeps the evicted pod's replacement from starting, the operator may have that replacement created again without `restore`.
+ * That is safe because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot start keeps its
+ * `restore`, because its disk may be empty.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');

@@ -43,13 +43,13 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * An example, as `tenant/timeline`, of a timeline whose term is higher than the term that a fence would choose now. A fence derives its
-   * term from the current time, so by the operator's clock such a term lies in the future.
+   * One timeline, as `tenant/timeline`, whose term lies in the future by the operator's clock. A fence derives its term from the current
+   * time, and this timeline's term is higher than the term that a fence would choose now.
    */
   readonly aheadOfClock: string | undefined;
   /**
-   * Safekeepers to which a compute does not stream, as in `maintenance.detached`. Timelines with a replaced member are left out, because it
-   * is normal that such a timeline's compute does not know the successor yet.
+   * Safekeepers to which a compute does not stream WAL, as in `maintenance.detached`. Unlike that field, this one ignores timelines with a
+   * replaced member, because it is normal that their computes do not know the successor yet.
    */
   readonly detached: readonly SafekeeperId[];
 }

@@ -54,7 +54,7 @@ export function describeForgottenSeals(cluster: ClusterRuntime): Alarm | undefin
     pods.map(({ name }) => name),
   );
   return {
-    message: `${REASONS.LeftoverSeals} Timelines: ${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}.`,
+    message: `${REASONS.LeftoverSeals} Timelines: ${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}. The seals are in ${where}.`,
     advice: liftLeftoverSeals(lifts),
   };
 }

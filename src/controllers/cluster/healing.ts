@@ -38,8 +38,8 @@ export function healingOf(
 }
 
 /**
- * How many timelines were healed between two counts. It is the fall of `degraded` or the rise of `redundant`, whichever is smaller. Neither
- * alone would do: a deleted timeline also lowers `degraded`, and a new timeline also raises `redundant`.
+ * How many timelines were healed between two counts: the smaller of the decrease in `degraded` and the increase in `redundant`. Neither
+ * number alone would do, because deleting a timeline can also lower `degraded`, and creating one also raises `redundant`.
  */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);

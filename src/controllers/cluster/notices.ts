@@ -84,7 +84,7 @@ export function noticesOf(
     ObjectsRefused: when(
       creations.lastingRefusal,
       (refusal) =>
-        `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and you cannot approve or rescue them: ${sentence(refusal)}`,
+        `The API server refuses to create SafekeeperTimeline objects. A timeline without an object is still healed, but you can neither approve its recovery nor rescue it. The API server's response: ${sentence(refusal)}`,
     ),
     StorageControllerSilent: when(
       ownership?.lastingProblem,
@@ -101,13 +101,13 @@ export function noticesOf(
     LeftoverReplicas: when(
       leftoverCount || undefined,
       (count) =>
-        `${REASONS.LeftoverReplicas} These replicas endanger nothing, and are not restored. Timelines: ${count}.`,
+        `${REASONS.LeftoverReplicas} These replicas endanger nothing, and the operator does not restore their timelines. Number of such timelines: ${count}.`,
     ),
     LeftoverSeals: describeForgottenSeals(cluster),
     RecordsIncomplete: when(
       cluster.timelines.ledgerProblem,
       (problem) =>
-        `${REASONS.RecordsIncomplete} After a restart, the operator may mistake rolled-back volumes for healthy ones. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
+        `${REASONS.RecordsIncomplete} If the operator restarts, it may mistake rolled-back volumes for healthy ones. The ledger (the ConfigMaps with these positions) could not be updated: ${sentence(problem)}`,
     ),
   });
 }

@@ -13,8 +13,12 @@ export interface Recreated {
 /**
  * Finds the replicas that, since the scan `before`, were lost and then created again by a compute. Such a replica is easy to miss: a
  * compute creates it within a second, and may have sent it all WAL by now. Without membership generations Neon stores no creation time, so
- * the safekeeper's metrics are used instead. A replica was created again if the safekeeper has restarted, already had the timeline before
- * the restart, and has written the timeline's WAL from the very start since. Throws only if the signal is aborted.
+ * the safekeeper's metrics are used instead. A replica was created again if all of this holds:
+ * - The safekeeper has restarted.
+ * - It had the timeline before the restart.
+ * - Since the restart, it has written as many bytes as the timeline's whole WAL has, or more.
+ *
+ * Throws only if the signal is aborted.
  */
 export async function findRecreated(
   { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,
@@ -57,8 +61,8 @@ async function writtenFromStart(
 export function describeRecreated({ id, timelines }: Recreated, namespace: string): string {
   const more = timelines.length > 1 ? ` and ${timelines.length - 1} more` : '';
   return (
-    `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created the replica again. The empty replica could vote ` +
-    'before it had its WAL, which can lose commits. ' +
+    `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created ` +
+    'each missing replica again, empty. Until such a replica has its WAL back, its vote in an election can lose commits. ' +
     describeAdvice({ text: 'Protect the cluster', action: { kind: 'Check' } }, { namespace })
   );
 }

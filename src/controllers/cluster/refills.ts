@@ -7,8 +7,8 @@ import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /**
- * The time between two readings of a refill's progress. The first reading is also delayed by this time, because `restore` has finished by
- * then in most pods, so that no reading is needed.
+ * The time between two readings of a refill's progress. The first reading is also delayed by this time, because in most pods `restore`
+ * finishes sooner, and then no reading is needed.
  */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;

@@ -10,8 +10,8 @@ import { movesOf } from '../state/replacements.ts';
 /** What the reconciles of timelines depend on, apart from their replicas. */
 export interface Circumstances {
   /**
-   * The cluster's safekeepers, and those that are being replaced or drained, as one string. If it changes, every timeline is reconciled
-   * again.
+   * One string that combines the cluster's safekeepers, the replacements and drains, and the storage controller's URL. If the string
+   * changes, every timeline is reconciled again.
    */
   readonly members: string;
   /**

@@ -22,7 +22,7 @@ import { censusOf, maintenanceOf, repairsOf, restartsWith } from './maintenance.
 const NEEDED: LastingBlocker = {
   reason: 'Needed',
   message: 'another degraded timeline still needs this safekeeper',
-  advice: { text: 'Follow the advice for that timeline first' },
+  advice: { text: "First follow the advice in that timeline's status" },
   isPassing: false,
 };
 
@@ -77,8 +77,8 @@ function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: 
 }
 
 /**
- * Whether the operator has read the replicas of all this safekeeper's healthy timelines since `sinceMs`. Timelines that were not read since
- * then are scheduled ahead of their turn. Timelines with a problem are left out, because the operator reads them often anyway.
+ * Whether every healthy timeline on this safekeeper has been read since `sinceMs`. If not, the unread timelines are scheduled to be read
+ * early. Timelines with a problem are left out, because the operator reads them often anyway.
  */
 function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, sinceMs: number): boolean {
   const older = [...timelines.values()].filter(

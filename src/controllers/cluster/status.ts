@@ -86,7 +86,7 @@ export function buildClusterStatus(
   };
 }
 
-/** The status of a cluster with an unusable spec. */
+/** The status of a cluster that the operator cannot manage, for example because its spec or its credentials are unusable. */
 export function buildProblemStatus(
   object: SafekeeperCluster,
   reason: ResourceProblem,

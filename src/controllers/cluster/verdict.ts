@@ -31,7 +31,7 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
   );
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
-  // These problems take precedence over a lost quorum. While they last, the timelines' states are uncertain, and no rescue runs.
+  // Report these problems rather than a lost quorum. While one of them lasts, the timelines' states are uncertain, and no rescue runs.
   const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
   const retired = retiredCount === 0 ? '' : ` Not counted: ${countOf(retiredCount, 'retired timeline')}.`;
   if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
@@ -89,7 +89,7 @@ function unlessPlanned(
     troubles.every(({ ready }) => ready === 'ReplicaUnreachable') &&
     counts.blocked + (counts.unavailable ?? 0) + lostOn.size === 0;
   if (current === undefined || !isOnlyCause) return verdict;
-  const what = lacking.length > 0 ? 'is away' : 'catches up';
+  const what = lacking.length > 0 ? 'is away' : 'is back and catches up';
   const message = `Restarting: safekeeper ${current} ${what}, as planned.`;
   return { ...verdict, reconciling: 'Restarting', message, causes: [{ kind: 'PlannedRestart' }] };
 }
@@ -132,10 +132,13 @@ function judgeFaults(
   }
   const unlisted = cluster.podSearch?.problem;
   if (unlisted !== undefined)
-    return needsYou('InvalidSpec', `${unlisted}. Until that is corrected, the known pods stay in use.`);
+    return needsYou(
+      'InvalidSpec',
+      `${unlisted}. Until that is corrected, the operator uses the last list of pods that it could read.`,
+    );
   const { ownership } = cluster;
   if (ownership?.problem?.kind === 'Refused') {
-    const message = `the storage controller refuses the operator: ${ownership.problem.message}.`;
+    const message = `the storage controller refuses the operator's requests: ${ownership.problem.message}.`;
     return needsYou('CredentialsInvalid', message, { kind: 'NoAccess', problem: { kind: 'ControllerRefuses' } });
   }
   const areAway = areTooManyAway({
@@ -154,7 +157,7 @@ function judgeFaults(
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
-      message: `${lead}: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
+      message: `${lead}: ${unreachable}.${areAway ? ' No recovery is started while so many safekeepers are unreachable.' : ''} ${figures}.`,
       causes: replacedStarts(cluster),
     };
   }
@@ -163,9 +166,9 @@ function judgeFaults(
 }
 
 /**
- * Why the storm brake is on. Undefined also if every degraded timeline is being healed in spite of the brake, which stops neither a rescue
- * nor the restart that replaces a seal. Releasing the brake would change nothing for those timelines, nor for a timeline that only waits
- * for an unreachable safekeeper, such as the one that the rescue restarts.
+ * Why the storm brake is on. Undefined if the brake is off, or if the brake is on but holds up no timeline. The brake stops neither a
+ * rescue nor the restart that replaces a seal. So the result is undefined if at least one timeline is being healed in one of those two
+ * ways, and all other degraded timelines only wait for an unreachable safekeeper (such as the one that a rescue restarts).
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
@@ -202,7 +205,7 @@ function judgeRedundant(
       ready: { status: 'False', reason: 'ReplicaDetached' },
       reconciling: 'ReplicaDetached',
       stalled: undefined,
-      message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or the replica there has not caught up. ${figures}.`,
+      message: `At risk: a compute does not stream WAL to ${nameAll('safekeeper', detached)}, or the replica there has not caught up. ${figures}.`,
     };
   }
   const stuck = describeStuckPageserver(cluster);
@@ -211,7 +214,7 @@ function judgeRedundant(
   if (seals?.areAllThereIs === true)
     return needsYou(
       'LeftoverSeals',
-      'all timelines on the disks are sealed and unknown to the operator, so no compute can start on them.',
+      'all timelines on the disks are sealed, so no compute can start on them. The operator knows none of these timelines.',
       { kind: 'OnlySealsLeft' },
     );
   const sealed =
@@ -228,7 +231,7 @@ function judgeRedundant(
 function notesOn(views: readonly SafekeeperView[]): string {
   const few = [
     ' With only one safekeeper, WAL is lost if its disk is lost.',
-    ' With two safekeepers no commit succeeds while one is away.',
+    ' With only two safekeepers, no commit succeeds while one of them is down.',
   ];
   return few[views.length - 1] ?? '';
 }
@@ -241,7 +244,7 @@ export function describeUnavailable(count: number): string {
 }
 
 function allDisksEmpty(count: number): ClusterVerdict {
-  const message = `all safekeepers were empty when the operator started, although they had at least ${count} timelines before.`;
+  const message = `all safekeepers were empty when the operator started, although they had at least ${countOf(count, 'timeline')} before.`;
   return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
@@ -274,7 +277,7 @@ function describeAbsent(
   const others = views.filter(({ id }) => !ids.includes(id));
   const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)), outages);
   if (ids.length === 0) return unreachable;
-  const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore, whose log shows its progress or what it waits for`;
+  const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore (that init container's log shows the progress, or the reason for a delay)`;
   return unreachable === undefined ? waiting : `${unreachable}, and ${waiting}`;
 }
 

@@ -116,11 +116,11 @@ async function explainBrokenStream(
   const positions = { flushLsn, walSegmentSize, remoteConsistentLsn: horizonLsn, backupLsn: horizonLsn };
   const length = explainLength(positions);
   if (length !== undefined) {
-    const way = `stop the recipient and run "${commandOf({ kind: 'RestoreMissing' }, ANYWHERE)}" on its disk`;
+    const way = `Stop the safekeeper that needs the copy, and run "${commandOf({ kind: 'RestoreMissing' }, ANYWHERE)}" on its disk`;
     return {
       kind: 'Failed',
       reason: 'RecoveryFailed',
-      message: `safekeeper ${donor.id} cannot send its copy: ${length}; ${way} (${message})`,
+      message: `safekeeper ${donor.id} cannot send its copy (${message}): ${length}. ${way}`,
     };
   }
   const placement = await order.cluster.safekeepers
@@ -134,14 +134,14 @@ async function explainBrokenStream(
 
 function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, isOffloaded }: WalPlacement): string {
   if (uploadedPartial === undefined) return '';
-  const cause = `; if the pull fails again, the likely cause is that remote storage has lost ${uploadedPartial}, which the donor has to copy for the recipient`;
+  const cause = `. If the pull fails again, the likely cause is that remote storage has lost the partial segment ${uploadedPartial}, which the donor has to copy for the recipient`;
   const reset = commandOf(
     { kind: 'Request', method: 'POST', rest: '/backup_partial_reset' },
     { ...ANYWHERE, timeline },
   );
   return isOffloaded
-    ? `${cause}: the timeline is offloaded, so restore that object in remote storage`
-    : `${cause}: while the donor still has that WAL on its disk, have the donor upload it again with ${reset}`;
+    ? `${cause}. In that case put that object back into remote storage. The donor cannot upload it again, because the timeline is offloaded`
+    : `${cause}. In that case act while the donor still has that WAL on its disk: have the donor upload it again with ${reset}`;
 }
 
 async function verify(
@@ -169,8 +169,8 @@ async function verify(
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
     // Make sure that later reads treat this replica as incomplete. For that, store a required position at least one byte past the replica's
-    // current end, in the replica's own last term. It is not enough to require the LSN that the copy should have reached, because a replica
-    // whose WAL ends in an older term may already be past that LSN.
+    // current end, in the replica's own last term. It is not enough to require the LSN that the copy should have reached. The replica may
+    // already be past that LSN, and still be incomplete because its WAL ends in an older term.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

@@ -77,7 +77,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `segment ${segment} differs between the witnesses, and may be damaged on the donor, safekeeper ${donor}. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: it takes each WAL record from a member that has it intact`;
+  const message = `segment ${segment} differs between the witnesses, and may be damaged on the donor, safekeeper ${donor}. Use "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient}: that command takes each WAL record from a member on which the record is intact`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 

@@ -220,8 +220,9 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      // Count a repeated request as a failure, because the controller's earlier report of success has not changed the replicas' members. If
-      // the replicas do list the new members this time, the next reconcile forgets both the migration and this failure.
+      // `isRepeated` means that the controller had already reported success for these members, but the replicas still listed other members.
+      // Count that as a failure. If the replicas do list the new members this time, the next reconcile forgets both the migration and this
+      // failure.
       if (isRepeated) this.fail(key, kind, NO_EFFECT);
       else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));

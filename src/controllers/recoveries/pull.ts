@@ -83,8 +83,9 @@ export async function createUnwritten(
 }
 
 /**
- * Makes the new replica forget the donor's partial segments in remote storage, whose list the pull has copied. Call it right after the
- * pull. Otherwise the recipient would delete the donor's partial segments at its own first upload, which may come at any time.
+ * A pull also copies the donor's list of its partial segments in remote storage. This function clears that list on the new replica. Call it
+ * right after the pull. Otherwise the recipient would delete the donor's partial segments at its own first upload, which may come at any
+ * time.
  */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },

@@ -65,7 +65,10 @@ const RECIPIENT_AGE_MAX_MS = 20;
 /** The most pulls in one attempt of a recovery. A pull is repeated if the donor's term changes during it. */
 const COPIES_MAX = 3;
 
-const OVERTAKEN = { kind: 'Overtaken', message: 'it timed out waiting for a free copy slot' } as const;
+const OVERTAKEN = {
+  kind: 'Overtaken',
+  message: 'the recovery has waited too long for other copies to finish',
+} as const;
 const ELECTION = { kind: 'Overtaken', message: 'a compute is being elected' } as const;
 
 const NOT_LEADING = discarded('this process is no longer the leader');
@@ -285,7 +288,7 @@ function confirm(
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
     return discarded(
-      `safekeeper ${intent.recipient} has reported a different state of its replica, or failed to respond, since the recovery was planned`,
+      `since the recovery was planned, safekeeper ${intent.recipient} has either failed to respond or reported a different state of its replica`,
     );
   }
   const confirmation = order.engine.confirm(intent, {

@@ -10,8 +10,8 @@ import { memoized } from './shared.ts';
 /** How a timeline counts in its cluster's totals, PodDisruptionBudget and metrics. */
 export interface Assessment {
   /**
-   * `Uncounted` means that the timeline does not count in any total: it is being deleted, is left over from a deletion, or is retired, or
-   * no safekeeper has a timeline with the id that its SafekeeperTimeline names.
+   * `Uncounted` means that the timeline does not count in any total. That applies to a timeline that is being deleted, is left over from a
+   * deletion, or is retired. It also applies if a SafekeeperTimeline names a timeline that no safekeeper has.
    */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
   /**
@@ -40,9 +40,8 @@ const UNREAD: Assessment = {
 };
 
 /**
- * Returns a function that assesses a timeline by the result of its last reconcile (its verdict), and by the last scan.
- * Using the scan makes an unreachable safekeeper count at once, before its timelines are read again. Equal results
- * share one object.
+ * Returns a function that assesses a timeline from two sources: the result of its last reconcile (its verdict), and the last scan. Because
+ * of the scan, a safekeeper counts as unreachable at once, even before its timelines are read again. Equal results share one object.
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));

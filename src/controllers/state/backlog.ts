@@ -38,8 +38,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Reads that begin a recovery are subtracted from the budget `REFRESHES_PER_SECOND`. So while recoveries start in quick succession, no
-    // waiting timeline is read just to keep its state current.
+    // Compute how many waiting timelines may be read just to keep their state current. Reads that were made to begin a recovery use up the
+    // same budget, so nothing is left of it while recoveries start in quick succession.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

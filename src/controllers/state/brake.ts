@@ -5,9 +5,9 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because each computation may visit all lost replicas. The more replicas are lost, the
- * longer a result is reused: with 1,000 lost replicas, for about 1,000 / 100 = 10 changes of the `TimelineTable`. Every scan also causes a
- * new computation.
+ * Limits how often the storm brake is computed, because each computation may visit all lost replicas. A result is reused for one more
+ * change of the `TimelineTable` for every 100 timelines that lack a replica. So with 1,000 such timelines, it is reused for about 10
+ * changes. Every scan also causes a new computation.
  */
 const LOSSES_PER_CHANGE = 100;
 

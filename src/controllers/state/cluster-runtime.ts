@@ -176,7 +176,10 @@ export class ClusterRuntime {
     return this.unexpected;
   }
 
-  /** Why the credentials could not be read again, so that those in use may be outdated. Undefined if there is no problem. */
+  /**
+   * Why the last read of the credentials failed; undefined if there is no problem. The earlier credentials stay in use, and may be
+   * outdated.
+   */
   get credentialProblem(): CredentialProblem | undefined {
     return this.outdated;
   }
@@ -185,7 +188,7 @@ export class ClusterRuntime {
     return this.timelines.inventory;
   }
 
-  /** The safekeepers that should respond: all except those that are unreachable because they were replaced. */
+  /** The safekeepers that should respond. A safekeeper is left out only if it is unreachable and `spec.replace` names it as replaced. */
   get expected(): SafekeeperView[] {
     return [...this.inventory.views.values()].filter((view) => !isGoneForGood(this.spec, view));
   }
@@ -243,8 +246,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether the safekeeper has started without `restore` running first. That happens when only its container restarts, because Kubernetes
-   * does not run init containers again then.
+   * Whether the safekeeper has started without `restore` running first. That happens when its container restarts within the same pod,
+   * because Kubernetes does not run the init containers again for such a restart.
    */
   hasSkippedRestore(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;

@@ -18,7 +18,8 @@ export interface Invalidated {
 
 /**
  * Compares the timelines' verdicts with the scan `now`. `records` must already have every timeline that this scan lists. In the result,
- * `unread` has the timelines that no list contradicts, but that have to be read again because one of their safekeepers has changed.
+ * `unread` has the timelines that must be read again only because one of their safekeepers has changed, for example by restarting. No
+ * safekeeper's list contradicts the verdicts of those timelines.
  */
 export function findInvalidated(
   records: ReadonlyMap<string, TimelineRecord>,

@@ -34,8 +34,8 @@ export interface PageStore {
  */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * If the ledger's ConfigMap for recent changes (the *journal*) has at most this many unchanged entries, they are not moved to the ledger's
- * long-term ConfigMaps. That many entries take under 10 KiB, which is not worth a further ConfigMap.
+ * Unchanged entries stay in the *journal*, the ledger's ConfigMap for recent changes, as long as there are at most this many. That many
+ * entries take under 10 KiB, so moving them to a long-term ConfigMap is not worth the write.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
@@ -50,8 +50,8 @@ export class Ledger {
   private readonly store: PageStore;
   private readonly onDamage: (page: number) => void;
   /**
-   * The timelines that the ConfigMap for recent changes (the *journal*) must hold, because the ledger's other ConfigMaps do not have their
-   * current entries.
+   * The timelines that belong in the *journal*, the ConfigMap for recent changes. The ledger's other ConfigMaps lack the current entries of
+   * these timelines.
    */
   private readonly journal = new Set<string>();
   /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */

@@ -79,8 +79,8 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
 }
 
 /**
- * Converts a lost replica to the form in which the status stores it. An entry without `lostSince` means that the timeline's directory
- * exists on the safekeeper's disk, but cannot be loaded.
+ * Converts a lost replica to the form in which the status stores it. If the timeline's directory exists on the safekeeper's disk but cannot
+ * be loaded, the entry shows that by having no `lostSince`.
  */
 export function lossEntry(
   id: SafekeeperId,

@@ -53,7 +53,7 @@ const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: u
 /** All that the operator knows of one timeline, whether or not the timeline has a SafekeeperTimeline. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
-  /** Whether an earlier operator process knew this timeline. That can be true even if the process stored no details about the timeline. */
+  /** Whether an earlier operator process knew this timeline, even if that process stored no details about it. */
   readonly isInherited: boolean;
   private readonly observer: RecordObserver;
   private currentObject: ShowingObject | undefined;
@@ -227,15 +227,15 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a safekeeper has reported the
-   * timeline as deleted although a majority of the members still has a replica, that report is forgotten. The list of members is kept.
+   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a majority of the members still
+   * has a replica, the operator forgets that any safekeeper has reported the timeline as deleted. The list of members is kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // If the quorum is lost, also forget which replicas were hollow. If the quorum is intact, hollow replicas stay marked as hollow, so
-    // that the operator repairs them.
+    // If the quorum is lost and some replicas are hollow, also forget that they are hollow, and forget the stored WAL positions. If the
+    // quorum is intact, hollow replicas stay marked as hollow, so that the operator repairs them.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

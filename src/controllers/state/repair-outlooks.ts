@@ -23,8 +23,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Whether the operator may ever restart the safekeeper's pod by itself. It may not if, for example, the pod's data would be deleted with
-   * the pod.
+   * Whether the operator may ever restart the safekeeper's pod by itself. False if, for example, deleting the pod would also delete its
+   * data.
    */
   isManaged(id: SafekeeperId): boolean {
     return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');

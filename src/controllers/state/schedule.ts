@@ -54,13 +54,13 @@ const CHECKS_MAX = 64;
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * Each timeline adds this many ms to the time in which all timelines are read once (a *round*). With 10,000 timelines a round takes an
+ * A *round* reads every timeline once, and takes this many ms for each timeline in the cluster. With 10,000 timelines a round takes an
  * hour, which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /**
- * A *round* reads every timeline once. This is how many times in each round a safekeeper is also asked for its summary of all its replicas
- * ({@link screen}). If a round takes an hour, the summaries are read every five minutes.
+ * How many times in each round a safekeeper is asked for its summary of all its replicas ({@link screen}). A *round* reads every timeline
+ * once. If a round takes an hour, the summaries are read every five minutes.
  */
 const SCREENS_PER_ROUND = 12;
 /**
@@ -269,9 +269,9 @@ class Round {
 }
 
 /**
- * Timelines' statuses are normally read in rotation. This reads each safekeeper's summary of its replicas, one after another, and returns
- * the timelines that should be read early because of what a summary shows. Never rejects: if a summary cannot be read, its timelines are
- * read at their usual time.
+ * Reads each safekeeper's summary of its replicas, one safekeeper after another. Returns the timelines that look wrong in a summary, so
+ * that they can be read before their periodic check is due. Never rejects: if a summary cannot be read, its timelines are read at their
+ * usual time.
  */
 export async function screen(
   table: Pick<TimelineTable, 'get' | 'inventory'>,

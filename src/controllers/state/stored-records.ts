@@ -35,9 +35,11 @@ const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
  * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. The ledger has these facts
- * too, but is written with a delay. The cluster's status is written at once, but has room for only some of the facts. To save space, most
- * timelines are stored only under a hash of `tenant/timeline`. This file calls that hash a *fingerprint*, although it is not a digest of
- * WAL. When the `TimelineTable` gets a new timeline, the table *claims* the entry with that timeline's hash.
+ * too, but is written with a delay. The cluster's status is written at once, but has room for only some of the facts.
+ *
+ * To save space, most timelines are stored only under a hash of `tenant/timeline`. This file calls that hash a *fingerprint*, although it
+ * is not a digest of WAL. After a restart, the operator does not know which timeline a hash belongs to. So whenever the `TimelineTable`
+ * gets a new timeline, the table looks for an entry with that timeline's hash, and takes it over (it *claims* the entry).
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */

@@ -195,9 +195,9 @@ export class TimelineTable {
   }
 
   /**
-   * Adds to the table the timelines that appear only in an outdated ledger (see ledger-gap.ts), so that the operator reports them as lost.
-   * Nothing is added if `isSurplus` returns true. In that case the ledger has more timelines than the previous operator process counted, so
-   * some of the ledger's timelines must have been deleted.
+   * Decides about the timelines that appear only in an outdated ledger (see ledger-gap.ts). Normally they are added to the table, so that
+   * the operator reports them as lost. But `isSurplus` may find that the ledger has more timelines than the previous operator process
+   * counted. Some of them must then have been deleted, so none is added, unless the ledger has proved to be up to date after all.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -272,14 +272,15 @@ export class TimelineTable {
     if (record.verdict?.hasJoinedData === true) return;
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline while some of its branches may have lost their WAL. A compute could create the timeline again and write past
-    // the branch points. After that, only what the operator has stored about the timeline would show that the branches lost WAL.
+    // Do not forget a timeline while some of its branches may depend on WAL that it has lost. A compute could create the timeline again,
+    // and write new WAL past the branch points. After that, only the operator's stored facts would show that the branches' WAL was lost.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // Forget the timeline even if a replaced member may still have a replica, because that safekeeper may never respond again.
+    // Forget the timeline only if no safekeeper may still have a replica. Ignore a replaced member from which the timeline has moved away,
+    // because that safekeeper may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }

@@ -9,8 +9,12 @@ import type { TimelineTable } from './table.ts';
 
 /**
  * The timelines to list in the roster, the pod annotation that instructs `restore`. In a large cluster not all timelines fit, and `restore`
- * finds the rest in the ledger. The ledger can be a minute older than the roster, so the roster lists the urgent timelines: first those for
- * which a person has accepted a loss, then those that a restart is to repair, then others that lack a replica, then deleted ones.
+ * finds the rest in the ledger. The ledger can be a minute older than the roster, so the roster then lists the urgent timelines, in this
+ * order:
+ * - timelines for which a person has accepted a loss of commits,
+ * - timelines that a pod restart will repair,
+ * - other timelines that lack a replica,
+ * - deleted timelines.
  *
  * `kept` is this function's previous result. A timeline's WAL positions from `kept` are reused for up to an hour, if its WAL has only grown
  * since. Otherwise every commit would cause a write to the cluster's status and to all pods.

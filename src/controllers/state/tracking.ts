@@ -30,8 +30,8 @@ export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'move
 
 interface KnownPlacement {
   /**
-   * The generation and the members that the replicas reported when the storage controller was asked. The controller's response is reused as
-   * long as the replicas report this generation and these members.
+   * The generation and the members that the replicas reported at the time when the operator asked the storage controller. The controller's
+   * response is reused as long as the replicas report the same generation and members.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -183,7 +183,7 @@ export class Tracking {
     this.disks.expire();
     const gone = this.task?.reliesOn.find((id) => !isSame(id));
     if (gone !== undefined)
-      this.task?.cancel(new Failure('SafekeeperMoved', `safekeeper ${gone} is gone or at another address`));
+      this.task?.cancel(new Failure('SafekeeperMoved', `safekeeper ${gone} is gone, or its address has changed`));
   }
 }
 

@@ -47,8 +47,8 @@ export function outcomeIfAbsent(
 /**
  * Whether the timeline was once on the safekeepers, although the operator has no memory of seeing it there. That happens if the
  * SafekeeperTimeline of a lost timeline is deleted and applied again. It is not enough that the pageserver has the timeline, because a
- * timeline on which no compute has run yet is on the pageserver too. So a pod must also report a seal for the timeline, or a person must
- * have agreed to a rescue.
+ * timeline on which no compute has run yet is on the pageserver too. So the result is true only if a pod also reports a seal for the
+ * timeline, or if a rescue is under way.
  */
 export function wasForgotten(context: ReconcileContext): boolean {
   const { cluster, record, timeline, rescue } = context;

@@ -20,7 +20,7 @@ import type { Judged, ReconcileContext } from './steps.ts';
 export interface Told {
   readonly outcome: Outcome;
   readonly advice?: Advice | undefined;
-  /** Another way out, for the case that `advice` cannot be followed. It is not in the message, which has no room for a second command. */
+  /** Another way out, in case `advice` cannot be followed. The message omits this alternative, for lack of room for a second command. */
   readonly alternative?: Alternative | undefined;
 }
 

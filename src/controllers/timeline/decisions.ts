@@ -103,7 +103,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
   const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
-    ? ` The annotation was already carried out or refused. Remove it and set it again to repeat the decision.`
+    ? ` The operator has already carried out or refused your annotation. Remove it and set it again to repeat the decision.`
     : ` The annotation ${name}: "${value}" is not the id of the recovery that the operator proposes now.`;
 }
 

@@ -37,8 +37,8 @@ export async function findDamaged(
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);
-  // If one range of WAL is damaged, blame all of this replica's differing fingerprints on damage. Proof for every range is not always
-  // possible, because the other replicas may not have received the newest range yet.
+  // Each fingerprint covers one range of WAL. If one of these ranges is damaged, blame all of this replica's differing fingerprints on
+  // damage. Proof for every range is not always possible, because the other replicas may not have received the newest range yet.
   for (const own of disputed) {
     const verdict = await checkWindow(context, holder, own, signal);
     if (verdict === 'Sound') continue;

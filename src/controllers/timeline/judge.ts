@@ -106,8 +106,8 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
 }
 
 /**
- * Notes when the timeline was last seen idle. It is idle if a quorum of its replicas has no compute connected, or if the compute has
- * written nothing for a while. Any later commit clears the note.
+ * Notes when the timeline was last seen idle. It is idle if a quorum of its replicas is intact, and either no compute is connected to them
+ * or the compute has written nothing for a while. Any later commit clears the note.
  */
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
@@ -245,9 +245,9 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Report `MembersUnknown` only when every safekeeper has responded, or is no longer waited for. A safekeeper may itself be waiting for a
-    // person to name this timeline's members: its `restore` cannot end without them, and a dead safekeeper gets no new disk. If the report
-    // waited for that safekeeper, nobody would ever be asked to name them.
+    // Report `MembersUnknown` only when every safekeeper has responded, or is no longer waited for. The wait has to end, because a
+    // safekeeper may stay down until a person names this timeline's members. Until then its `restore` cannot finish, and if its node is
+    // dead, it gets no new disk. If the report waited for that safekeeper, nobody would ever be asked to name the members.
     const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&

@@ -23,8 +23,8 @@ import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
  */
 const DELETIONS_MS = 30_000;
 /**
- * Whether a migration may go on without this safekeeper: a person has replaced it, or removed it from
- * `spec.safekeepers`. A missing pod does not count, because it may return.
+ * Whether a migration may go on without this safekeeper. It may if a person has named the safekeeper in `spec.replace`, or has removed it
+ * from `spec.safekeepers`. A missing pod is not enough, because the pod may return.
  */
 export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: ClusterRuntime): boolean {
   return spec.replace.has(id) || (spec.source.kind === 'static' && !safekeepers.has(id));
@@ -188,12 +188,12 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
   const what =
     kind === 'Abort'
       ? `The storage controller aborts the replacement of safekeeper ${leaving}`
-      : `The storage controller moves the timeline away from safekeeper ${leaving}, to ${target.join(', ')}`;
+      : `The storage controller moves the timeline away from safekeeper ${leaving}, to safekeepers ${target.join(', ')}`;
   if (absent.length > 0)
     return `${what} when safekeeper ${absent.join(' and ')} responds. If the members changed while that safekeeper is unreachable, the storage controller would later delete the replica there, and with it the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
   if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of the timeline.`;
   const obstacle = migrations.controllerOutage?.problem ?? migrations.objection(key);
-  if (obstacle !== undefined) return `${what} when that is possible: ${obstacle}.`;
+  if (obstacle !== undefined) return `${what}. That is not possible yet: ${obstacle}.`;
   const failure = migrations.failure(key, kind);
   return failure === undefined || failure.count === 0
     ? `${what}.`

@@ -81,9 +81,10 @@ async function read(
 }
 
 /**
- * Reads the replicas of a previously healthy timeline again if one reports the compute as `Streaming`, and another only as `Connected`. The
- * second replica then seems to get no WAL, but that may be a false alarm: the replicas are not read at the same instant, and the compute
- * may have begun to stream in between. All replicas are read again, because one that was left out would seem to lag behind the rest.
+ * Reads the replicas of a previously healthy timeline again if one replica reports the compute as `Streaming`, and another replica reports
+ * it only as `Connected`. The second replica then seems to get no WAL, but that may be a false alarm: the replicas are not read at the same
+ * instant, and the compute may have begun to stream in between. All replicas are read again, because one that was left out would seem to
+ * lag behind the rest.
  */
 async function withStartedCompute(
   context: ReconcileContext,
@@ -166,8 +167,8 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
 }
 
 /**
- * Whether a rescue without a surviving replica is still creating new, empty replicas (seeds). That lasts until all
- * seeds are created or, if the rescue was abandoned, until the next plan is made.
+ * Whether a rescue without a survivor has begun, and has not created all its new, empty replicas (seeds) yet. If such a rescue is
+ * abandoned, the result stays true until the next plan is made.
  */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
   if (rescue === undefined || rescue.survivor !== undefined) return false;

@@ -82,9 +82,12 @@ function queued(recipient: SafekeeperId, held: Acted['held']): Outcome {
 
 function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor' | 'intent'>): Outcome {
   const { recipient, forced } = intent;
-  const doing = phase === 'Pulling' ? 'Restoring' : 'Verifying';
+  const doing =
+    phase === 'Pulling'
+      ? `Restoring safekeeper ${recipient}`
+      : `Verifying the copy that safekeeper ${recipient} has received`;
   const why = forced ? ', as a person has decided' : '';
-  return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
+  return { kind: phase, message: `${doing} from safekeeper ${donor}${why}.` };
 }
 
 /** The message for a member that is not in the cluster, and so will never respond. */
@@ -94,7 +97,7 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
     ? `Safekeeper ${id} is a member according to the timeline's membership configuration, but not in the cluster. Add it to the cluster.`
-    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to all ids that the compute uses.`;
+    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again to the SafekeeperCluster. If it is gone for good, you still have to add it first, so that you can then give it a successor (docs/guides/replacing.md). There is another way, but only if the compute already uses other safekeepers: set spec.members to the ids of all safekeepers that the compute uses.`;
 }
 
 /**
@@ -140,7 +143,7 @@ function waitForEvidence(
   const timedOut = waitedMs >= settings.unknownTimeoutMs;
   const awaited = disks.map((id) => {
     const why = cluster.safekeepers.get(id)?.disk.lastProbeError(timeline) ?? 'it has left the cluster';
-    return `safekeeper ${id} shows that it can read its WAL (not shown yet: ${why})`;
+    return `safekeeper ${id} shows that it can read its WAL (no result so far: ${why})`;
   });
   const condition = awaited.length === 0 ? 'the safekeeper reports the free space of its disk' : awaited.join(' and ');
   return {
@@ -149,6 +152,6 @@ function waitForEvidence(
     ready: 'ReplicaLost',
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: clock.monotonicMs() + INSPECT_AGAIN_MS,
-    message: `Safekeeper ${recipient} lost its replica. It is restored once ${condition}.`,
+    message: `Safekeeper ${recipient} lost its replica. The replica is restored once ${condition}.`,
   };
 }

@@ -81,9 +81,11 @@ export async function withPageserverCommits(
 }
 
 /**
- * Treats a replica that may have replaced owed commits (`unseenForkOf`) as if its safekeeper had not responded, until the operator has
- * asked the pageserver for its position. This matters in the first moments of an operator process. The replica would otherwise extend the
- * baseline, and nothing would show any more that its WAL has to be compared.
+ * Ignores suspect replicas until the operator has asked the pageserver for its position, by treating their safekeepers as if they had not
+ * responded. This matters just after the operator has started. A replica is suspect if it has a new term that begins before
+ * `baseline.owedLsn`, an LSN that is known to have been committed (see `unseenForkOf`). That term may have overwritten commits, and only a
+ * comparison with the pageserver can tell. If the replica were accepted first, its term would be added to the baseline. The term would then
+ * no longer look new, and the comparison would never be made.
  */
 function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
   const { baseline } = record.positions;
@@ -92,7 +94,8 @@ function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, 
   if (positions === undefined || doubted.length === 0) return observation;
   const reading = positions.read(timeline);
   if (reading !== undefined && reading.answer.kind !== 'Position') return observation;
-  // A position that has arrived while the replicas were read is of no use yet, because it has to be read before the replicas.
+  // Reconcile again once the pageserver's position is known. If the position has arrived during this reconcile, it cannot be used yet: the
+  // comparison needs a position that was read before the replicas were.
   if (reading === undefined) positions.read(timeline, () => cluster.enqueue(record, 'user'));
   else cluster.enqueue(record, 'user');
   const answer = { kind: 'Unknown', problem: "its WAL has not been compared with the pageserver's yet" } as const;

@@ -129,7 +129,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
     return needsPerson(outcome, why, { kind: 'RestartChangedNothing', id });
   }
   const isPaused = last?.until !== undefined && Date.parse(last.until) > context.clock.wallTimeMs();
-  const when = `The operator restarts the safekeeper's pod ${isPaused ? `again at ${last.until}` : 'as soon as the other timelines allow it'}.`;
+  const when = `The operator restarts the safekeeper's pod ${isPaused ? `again at ${last.until}` : 'as soon as that is safe for the other timelines'}.`;
   const hasFailed = last?.result === 'Failed';
   const cause = hasFailed && failure !== undefined && covers(failure, [context.record.name.key]) ? quote(failure) : '';
   const message = `${sentence(outcome.message)}${cause} ${when}`;
@@ -160,5 +160,5 @@ function needsPerson(outcome: Trouble, why: string, repairCause: RepairCause): O
 }
 
 function quote({ reason, message }: RestoreFailure): string {
-  return ` Its restore container reports ${reason}: ${sentence(message)}`;
+  return ` The pod's restore container reports ${reason}: ${sentence(message)}`;
 }

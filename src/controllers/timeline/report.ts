@@ -160,7 +160,7 @@ export class Reporter {
       tracking.noteRefusal(undefined);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      const message = `The API server refuses the status of this timeline. The operator keeps the status in memory, and tries again: ${describeError(error)}`;
+      const message = `The API server refuses the status of this timeline. The operator keeps the status in memory, and will try again. The error was: ${describeError(error)}`;
       if (tracking.refused === undefined) events.record(object, { type: 'Warning', reason: 'InternalError', message });
       const { min, each, max } = REFUSED_RETRY_MS;
       const delayMs = Math.min(max, Math.max(min, cluster.trackings.size * each));

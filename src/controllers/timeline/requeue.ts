@@ -18,7 +18,10 @@ const AGAIN_MS_MIN = 500;
  * rollouts are held up until the operator sees that this member receives WAL again.
  */
 const DETACHED_MS_MIN = 2_000;
-/** After a member was replaced: the shortest interval between checks whether the compute's `neon.safekeepers` names the successor. */
+/**
+ * After a member was replaced, the operator checks whether the compute's `neon.safekeepers` names the successor. This is the shortest
+ * interval between those checks.
+ */
 const NEW_LIST_MS_MIN = 60_000;
 /**
  * The more timelines are waiting, the less often each is reconciled. The interval is at least the number of timelines times this many ms,

@@ -40,10 +40,11 @@ export async function findStaleInput(
     object === undefined ? undefined : read.timeline(object, signal),
     read.cluster(cluster.key, signal),
   ]);
-  if (clusterNow === undefined || isGone(clusterNow, cluster.uid)) return 'the cluster was deleted';
+  if (clusterNow === undefined || isGone(clusterNow, cluster.uid)) return 'the SafekeeperCluster was deleted';
   const changed = changeOf('cluster', clusterNow, parseClusterSpec(clusterNow), cluster.spec, clock);
   if (changed !== undefined || object === undefined) return changed;
-  if (timelineNow === undefined || isGone(timelineNow, object.metadata.uid)) return 'the timeline was deleted';
+  if (timelineNow === undefined || isGone(timelineNow, object.metadata.uid))
+    return 'the SafekeeperTimeline was deleted';
   const own = changeOf('timeline', timelineNow, parseTimelineSpec(timelineNow), spec, clock);
   if (own !== undefined) return own;
   return isShown(timelineNow) ? undefined : 'another operator has taken this recovery over, or has already finished it';

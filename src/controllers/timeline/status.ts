@@ -140,8 +140,8 @@ function outcomeEntries(
 }
 
 /**
- * Whether the stored status (`before`) shows, for some replica, a commit position that has changed since, and that was read at least
- * `ageMs` earlier than the position in `after`.
+ * Whether some replica's commit position in the stored status (`before`) is outdated. It is outdated if the new status (`after`) has a
+ * different position, which was read at least `ageMs` later.
  */
 export function arePositionsOutdated(
   before: SafekeeperTimelineStatus,

@@ -41,8 +41,9 @@ export const COMMITS_WAITING: Condition = {
 };
 
 /**
- * The condition QuorumIntact. It is derived from the replicas' states, and not from what the operator plans to do, because `force-donor`
- * makes a recovery run even while the quorum is lost. The replicas of a deleted timeline do not count as lost.
+ * The condition QuorumIntact. It is derived from the replicas' states, and not from what the operator plans to do, because a person can
+ * make a recovery run even while the quorum is lost, by choosing its donor with the command `force-donor`. The replicas of a deleted
+ * timeline do not count as lost.
  */
 export function quorumIntact({ members, replicas }: Judged): Condition {
   if (members === undefined) return QUORUM_UNKNOWN;

@@ -100,7 +100,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Retired: {
     todo: 'Start no compute on this timeline.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object, the operator forgets that the timeline is retired. The only exception is a branch that was retired because the WAL at its branch point was lost.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object, the operator forgets that the timeline is retired, unless it is a branch that was retired because the WAL at its branch point was lost.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
@@ -124,7 +124,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaCorrupt: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. The safekeeper may also have skipped an intact replica, because a request to copy that replica was interrupted. The safekeeper then loads the replica at its next start.',
+    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. The replica may also be an intact copy that the safekeeper has not loaded, because the request for that copy was interrupted. In that case a restart of the safekeeper loads the replica.',
   },
   GenerationConflict: {
     todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
@@ -161,7 +161,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. Leave that safekeeper out of ${code('spec.members')} only if the compute already uses the safekeepers that you list in that field. Otherwise the omitted safekeeper could have commits that the named ones lack.`,
+    more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. You can instead set ${code('spec.members')} to a list without that safekeeper, but only if the compute already uses the safekeepers in that list. Otherwise the omitted safekeeper could have commits that the listed ones lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
@@ -197,14 +197,14 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaSealed: {
     todo: prose`If the timeline’s message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
-    more: prose`With ${code('protection.injectRestore')} the operator restarts the pod, unless the message says that it does not.`,
+    more: prose`With ${code('protection.injectRestore')} the operator normally restarts the pod itself. If the operator will not do so, the message says that.`,
   },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it. A safekeeper whose disk was full writes nothing until it is restarted.',
     more: 'Leave the other safekeepers alone meanwhile, because every commit needs them.',
   },
   StorageControllerSilent: {
-    todo: prose`Compare ${code('spec.storageController.url')} with the address of the storage controller, and check that it runs and that the operator reaches it.`,
+    todo: prose`Compare ${code('spec.storageController.url')} with the address of the storage controller. Check that the controller runs, and that the operator reaches it.`,
     more: prose`If you no longer have a storage controller, remove ${code('spec.storageController')}.`,
   },
   PageserverSilent: {
@@ -224,7 +224,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`A fence’s term is derived from the time of day, and terms never go back. So if a clock was ahead, this warning stays until the real time has caught up. Recoveries go on, and are safe as long as no two of them run for the same timeline at once. To ensure that, keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
   },
   RecordsIncomplete: {
-    todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,
+    todo: prose`Read the message, which says why the operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}.`,
     more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and ${code('restore')} may know only old WAL positions, and so miss a rolled-back volume.`,
   },
   AnotherOperator: {

@@ -20,10 +20,12 @@ export const REASONS = {
   WaitingForWitnesses: 'Recovery waits for unreachable members.',
   WaitingForCompute:
     "Recovery has to restart the connected compute's walproposer, and waits until that restart is allowed.",
-  ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
+  ReplicaSealed:
+    'A replica is sealed, so that it does not vote. It is restored when its safekeeper restarts with the restore container.',
   ReplicaDetached: 'A member gets no WAL from the compute, or has not caught up with the compute.',
   Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
-  Restarting: "The operator or a drain has stopped one safekeeper's pod, at a time when no timeline depended on it.",
+  Restarting:
+    "The operator or a drain has stopped one safekeeper's pod, at a time when no timeline needed that safekeeper for its quorum.",
   Queued: 'Recovery waits until other copies have finished.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',
@@ -78,7 +80,7 @@ export const REASONS = {
     "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until the clock catches up, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals:
-    'Some timelines are sealed, so no compute can start on them, and the operator does not know these timelines.',
+    'Safekeepers have seals of timelines that the operator does not know. No compute can start on those timelines.',
   ReplicaRecreated:
     'A compute has created a lost replica again, empty. That replica could vote before it had its WAL back.',
   RecordsIncomplete: 'The operator cannot store the last known positions of all timelines.',

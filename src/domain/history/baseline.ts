@@ -115,12 +115,14 @@ export function baselineFrom(log: Log, readAtMs: number): Baseline {
 }
 
 /**
- * Resets `commitLsn`, the commit position that all members had reached, if the operator has seen the timeline on only one or two
- * safekeepers (`seen`), and the current list, `now`, has a further one.
+ * Resets the baseline's `commitLsn` to 0 when a member turns up that the operator did not know of. `commitLsn` claims that all members have
+ * reached that position, but the claim was never checked for this member.
  *
- * Say that the operator was installed while the pod of safekeeper 3 did not exist. It then took safekeepers 1 and 2 for all members, and
- * stored their commit position. When safekeeper 3 turns up, its replica may end before that position although it merely lags, and has lost
- * nothing.
+ * Say that the operator was installed while the pod of safekeeper 3 did not exist. The operator then believed that safekeepers 1 and 2 were
+ * the only members (`seen`), and stored their commit position. Later safekeeper 3 appears in the list of safekeepers (`now`). Its replica
+ * may merely lag, but would count as hollow if it ended before the stored position.
+ *
+ * Nothing is reset if three or more members were seen, if the timeline has generations, or if a person has chosen its history.
  */
 export function withFurtherMembers(
   baseline: Baseline,

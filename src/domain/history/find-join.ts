@@ -80,9 +80,11 @@ async function findLastOldCommit(probe: JoinProbe, oldLsn: Lsn, position: Lsn): 
 }
 
 /**
- * Whether it is proven that the replica lacks the pageserver's commit that ends at `commitLsn`. The old history often ends with a commit,
- * exactly at the join. A record of the replica ends there too, but the replica may have no commit nearby whose time could be compared. So
- * it is also a proof if that record is no commit.
+ * Whether it is proven that the replica lacks the pageserver's commit that ends at `commitLsn`. There are two proofs:
+ * - The comparison of the commits (`hasCommit`) shows a difference.
+ * - That comparison is inconclusive, but the replica's record that ends at `commitLsn` is not a commit.
+ * The second proof is needed because the old history often ends with a commit, exactly at the join. The replica may have no commit near
+ * that LSN whose time could be compared.
  */
 async function lacksCommit(probe: JoinProbe, commitLsn: Lsn): Promise<boolean> {
   const { continuity } = await probe.hasCommit(commitLsn);

@@ -112,9 +112,9 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * The fork at the log's own beginning, if a compute has begun the timeline again on that log while the history went on too. Undefined
- * unless both have commits after that LSN. In the result, `own` describes the history, and `other` the log. The two may have the same term,
- * because a compute on empty replicas counts its terms from 1 again.
+ * The fork for this case: a compute has begun the timeline again on an empty replica (`log`), while the original history also went on. The
+ * two diverge at the LSN at which the log begins. Undefined unless both have commits after that LSN. In the result, `own` describes the
+ * history, and `other` the log. The two may have the same term, because a compute on empty replicas counts its terms from 1 again.
  */
 export function forkAtBeginning(history: History, log: Log): Fork | undefined {
   const [lsn, endLsn] = [beginOf(log), minLsn(log.commitLsn, log.flushLsn)];

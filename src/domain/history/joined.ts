@@ -32,9 +32,12 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
 }
 
 /**
- * The LSN at which the log may diverge from commits that no replica has shown the operator. Such a log fits the baseline. Say that the
- * baseline ends at 0/300, and the pageserver had reached 0/400 when no replica did. If the log has a term that is new to the baseline, and
- * that begins at 0/300, that term may have replaced the WAL up to 0/400. Or it wrote that WAL, and the operator has missed its election.
+ * The LSN at which a compute may have overwritten commits that the operator never saw on any replica. The baseline does not include such
+ * commits, so comparing the log with the baseline would not reveal their loss.
+ *
+ * Say that the baseline ends at 0/300, and the pageserver has reached 0/400 while no replica did. Later the log shows a term that begins at
+ * 0/300 and is later than the baseline's term. The result is then 0/300, because the compute of that term may have replaced the WAL up to
+ * 0/400. That is only a suspicion: the same compute may instead have written the original WAL, while the operator was not watching.
  */
 export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn | undefined {
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
@@ -43,8 +46,9 @@ export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?
 }
 
 /**
- * The baseline does not advance during a conflict, so it would not show a further rollback. Each election since the conflict's fork may
- * therefore have begun yet another history. Only the latest few are returned, because each costs a search.
+ * The LSNs at which computes were elected after the two histories of a conflict diverged. Each of these computes may have begun yet another
+ * history after a further rollback. The baseline would not show that, because it does not advance during a conflict. Only the latest few
+ * LSNs are returned, because each costs a search.
  */
 function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] }: Log): Lsn[] {
   if (baseline?.conflict === undefined) return [];
@@ -52,8 +56,9 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * Replicas that were rolled back can elect a second compute in the baseline's term, and only the baseline's fingerprint shows that. If the
- * operator has tried in vain to read that WAL, for example because the safekeeper has removed it, the log may diverge at the term's start.
+ * The start of the term that wrote the WAL of the baseline's fingerprint, if the operator has tried to check that fingerprint on the log,
+ * and could not. The safekeeper may have removed that WAL, for example. The log may then diverge at the start of that term: rolled-back
+ * replicas can elect a second compute in the same term, and only the fingerprint would reveal that.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;

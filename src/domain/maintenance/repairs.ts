@@ -100,8 +100,7 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether the timeline's rescue needs a restart of safekeeper `id`, and may have that restart even though the quorum needs
- * `id`. There are two such cases:
+ * Whether safekeeper `id` may be restarted for the timeline's own rescue, even though the quorum needs `id`. There are two such cases:
  * - The rescue has given up another member. Waiting for enough other members would then never end.
  * - The restart creates a seed (a new replica without WAL). That cannot lose a commit, because a seed never replaces later WAL.
  */
@@ -124,7 +123,8 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
  * Whether safekeeper `survivor` may be restarted for the rescue of another timeline, before anybody has decided on this timeline's rescue.
  * - If a person could begin this rescue now, a hollow or empty replica forbids the restart in two cases: a compute could be elected with
  *   that replica's vote while `survivor` is down, or a compute could be committing on that replica and `survivor` right now.
- * - Otherwise that decision may never come. The restart is then allowed only if it brings the other timeline's quorum back.
+ * - If this rescue cannot begin now, the decision may never come, so the other timeline cannot always wait for it. The restart is then
+ *   allowed, but only if it brings the other timeline's quorum back.
  */
 function maySurvivorStop(
   { verdict }: JudgedTimeline,
@@ -134,7 +134,7 @@ function maySurvivorStop(
 ): boolean {
   if (verdict?.isRescuable !== true) return bringsQuorum;
   const { sets, witnesses, having, sealed = [], broken = [] } = verdict;
-  // Sealed and corrupt replicas do not vote. A damaged one does, and can complete the majority of a replica that is hollow or empty.
+  // Sealed and corrupt replicas do not vote. A damaged replica does vote, and can form a majority together with a hollow or empty replica.
   const isCorrupt = (id: SafekeeperId) => broken.includes(id) && !having.includes(id);
   const voters = sets.flat().filter((id) => id !== survivor && isUp(id) && !sealed.includes(id) && !isCorrupt(id));
   const isAtRest = !areMajority(voters, sets) && !areMajority(having, sets);
@@ -169,8 +169,8 @@ function isBeingCopied({ verdict }: JudgedTimeline): boolean {
 }
 
 /**
- * Whether a compute needs this safekeeper's seed to commit, during a rescue. This needs a check of its own, because the timeline is
- * reported as having no quorum until the rescue has ended, even if a compute already commits on the seeds.
+ * Whether a rescue is under way, and a compute could not commit without this safekeeper's seed. This needs a check of its own, because the
+ * timeline is reported as having no quorum until the rescue has ended, even if a compute already commits on the seeds.
  */
 function hasNeededSeed({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   if (verdict?.rescue !== 'Resuming') return false;

@@ -54,7 +54,7 @@ export function judgeNeverComplete(
   if ((reason !== 'QuorumLost' && reason !== 'AllReplicasLost') || wasThere) return undefined;
   if (reason === 'AllReplicasLost' && !isNamed) {
     if (past.wasSeen || wasListed) return undefined;
-    const message = `No safekeeper has timeline ${timeline.timelineId} of tenant ${timeline.tenantId}, and none was ever seen to have it. Check both ids. If an id is mistyped, create the object again.`;
+    const message = `No safekeeper has timeline ${timeline.timelineId} of tenant ${timeline.tenantId}, and none was ever seen to have it. Check both ids. If an id is mistyped, delete this object, and create one with the right ids.`;
     return { kind: 'Problem', reason: 'TimelineNotFound', message, remedy: 'DeleteObject' };
   }
   return nowMs - firstLossMs(past) < gracePeriodMs ? { kind: 'Observing' } : undefined;

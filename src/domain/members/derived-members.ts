@@ -65,11 +65,11 @@ function contradiction(
   if (active !== undefined) {
     const evidence =
       active.status.computes > 0
-        ? 'a compute of this timeline'
+        ? 'a compute of this timeline connected to it'
         : `later WAL, up to ${formatLsn(active.status.flushLsn)}`;
     return {
       kind: 'MembersUnknown',
-      message: `${named}, but safekeeper ${active.id} has ${evidence}. Name the safekeepers that the compute uses.`,
+      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Name the safekeepers that the compute uses instead.`,
       remedy: 'CorrectMembers',
       ahead: active.status.computes > 0 ? undefined : active.id,
     };
@@ -128,7 +128,7 @@ function fromMemory(
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
-    const message = `The timeline was only seen on ${formatIds(lastWhole)}, but safekeeper ${added} may be a member that lost its replica earlier. Set ${NAME_MEMBERS}`;
+    const message = `The timeline was only seen on safekeepers ${formatIds(lastWhole)}, but safekeeper ${added} may be a member that lost its replica earlier. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
   // Ignore a safekeeper that is gone for good, because it will never list its timelines.
@@ -139,7 +139,7 @@ function fromMemory(
   return {
     kind: 'MembersUnsure',
     members,
-    message: `The timeline was last seen on ${formatIds(lastWhole)}, but may have moved to ${who}.`,
+    message: `The timeline was last seen on safekeepers ${formatIds(lastWhole)}, but may have moved to ${who}.`,
   };
 }
 
@@ -157,14 +157,14 @@ function fromCluster(
       // another safekeeper, made by hand or by `restore`, does not prove that the computes have switched to that other safekeeper.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
-        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If neon.safekeepers now names ${formatIds(cluster)}, start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
         return { kind: 'MembersUnknown', message };
       }
       const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;
       return { kind: 'MembersUnsure', members, message };
     }
     if (allowsSmallCluster === true && cluster.length > 0 && cluster.length < USUAL_MEMBER_COUNT) {
-      const message = `The cluster has only ${cluster.length} safekeepers, and the timeline was never seen on all of them: another safekeeper may be a member, too.`;
+      const message = `The cluster has only ${cluster.length} of the usual three safekeepers, and the timeline was never seen on every one of them. A safekeeper outside the cluster may be a member, too.`;
       return { kind: 'MembersUnsure', members, message };
     }
   }
@@ -173,10 +173,10 @@ function fromCluster(
     message:
       'The timeline has no membership configuration and ' +
       (cluster === undefined
-        ? 'not every safekeeper of its cluster has reported its id. Set '
+        ? 'not every safekeeper of its cluster has reported its id, so the members are unknown. Set '
         : stranger === undefined
-          ? `its cluster has ${cluster.length} safekeepers. Set `
-          : `safekeeper ${stranger} has a replica, but is not in the SafekeeperCluster. Add it, or set `) +
+          ? `its cluster has ${cluster.length} safekeepers, so the members are unknown. Set `
+          : `safekeeper ${stranger} has a replica, but is not in the SafekeeperCluster. Add that safekeeper there, or set `) +
       NAME_MEMBERS,
   };
 }

@@ -86,7 +86,7 @@ export function planPendingMembership(
     if (missed === undefined) return unfinished(input, members, message);
     return blocked(
       'GenerationConflict',
-      `${message} The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it.`,
+      `${message} The change of members is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it.`,
       'SendMembership',
       { kind: 'ChangeMissed', knownBy: missed.knownBy },
     );

@@ -47,7 +47,7 @@ export function controllerObjection(
     case 'NotNamed':
       return blocked(
         'TimelineDeleted',
-        `The storage controller does not list this timeline for safekeeper ${lost.id}. The timeline may be half deleted, so the replica is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
+        `The storage controller does not list this timeline for safekeeper ${lost.id}. The timeline may be half deleted, so the replica is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller's data, so that it lists the timeline for that safekeeper.`,
         'DeleteObject',
       );
     case 'Deleted':
@@ -92,7 +92,7 @@ function objectionByPlacement(
   // Generation 1 does not show a change of members. The storage controller also assigns generation 1 to imported timelines, whose
   // safekeepers have no membership configuration.
   if (placement.generation > Math.max(seen, 1)) {
-    const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of that change yet (generation ${placement.generation} instead of ${seen}).`;
+    const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of that change yet (the controller has generation ${placement.generation}, and the safekeepers have ${seen}).`;
     return planPendingMembership(input, members, replicas, message, unknownChange(replicas, placement));
   }
   if (safekeepersOf(placement).includes(lost.id)) return undefined;

@@ -19,7 +19,7 @@ export function restoreAccess(cause: AccessCause): Advice {
     case 'IdConflict':
       if (cause.hasFormerProcess)
         return {
-          text: "The safekeeper's old process may still run at the second address, although its pod is gone. Reconnect that process's node or switch the node off, and keep the new pod",
+          text: "The safekeeper's old process may still run at the second address, although its pod is gone. Keep the new pod. Either reconnect the node on which the old process ran, or switch that node off",
         };
       return cause.isListed
         ? { text: 'Correct spec.safekeepers of the cluster' }
@@ -28,7 +28,7 @@ export function restoreAccess(cause: AccessCause): Advice {
       return cause.secret === undefined
         ? { text: 'Set spec.auth.tokenSecretRef of the cluster' }
         : {
-            text: `Renew the token at key ${cause.secret.key} of Secret ${cause.secret.name}, to which spec.auth.tokenSecretRef refers`,
+            text: `Renew the token at key ${cause.secret.key} of Secret ${cause.secret.name} (named in spec.auth.tokenSecretRef)`,
           };
     case 'ControllerRefuses':
       return { text: 'Renew or set spec.storageController.tokenSecretRef', note: 'Until then nothing is restored.' };

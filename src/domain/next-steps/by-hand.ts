@@ -64,7 +64,7 @@ const NOTES_ON_ORIGIN = {
   ComputeIgnoresGenerations:
     'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
   PerhapsCopy:
-    'The safekeeper may also have skipped an intact replica, because a request to copy it was interrupted. The safekeeper then loads it at its next start.',
+    'The replica may also be an intact copy that the safekeeper has not loaded, because the request for that copy was interrupted. In that case a restart of the safekeeper loads the replica.',
 };
 
 const FINISH = 'Finish or repeat the membership change';
@@ -84,7 +84,7 @@ const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   Compute:
     'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
   Shards:
-    'Find out whether a compute has started on the parent since the parent first lost its replicas. If one has, compare this branch with the branch that you created to replace the parent. If this branch begins at a higher LSN, give this branch up: run this command with "retire" in place of "keep-branch". Otherwise keep the branch',
+    'Find out whether a compute has started on the parent since the parent first lost its replicas. If one has, and this branch begins at a higher LSN than the branch that you created to replace the parent, give this branch up: run this command with "retire" in place of "keep-branch". In all other cases, keep the branch',
   Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If the branch was created after that restart, or the pageserver did not restart, keep the branch',
 };
 
@@ -124,7 +124,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
     note:
       finished === undefined
         ? undefined
-        : 'If that request changes nothing although all these safekeepers run, their disks were rolled back, and commits made after the change may be lost. ' +
+        : 'If all these safekeepers run and the request still changes nothing, their disks were rolled back to before the membership change, and commits made after the change may be lost. ' +
           `To go on without those commits, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
@@ -132,7 +132,7 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   OutsiderAhead: ({ id }) => ({
     text:
       `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name that safekeeper in spec.members. ` +
-      'If the safekeeper has a successor (spec.replace), stop the compute before you change spec.members, and also put the safekeeper back into neon.safekeepers, in place of its successor',
+      'If the safekeeper has a successor (spec.replace), stop the compute before you change spec.members. In that case also replace the successor with this safekeeper in neon.safekeepers',
   }),
   DeletedAtController: () => ({
     text: 'If the other safekeepers still have the timeline, delete it there with this request',

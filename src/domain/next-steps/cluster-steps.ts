@@ -149,7 +149,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   NoPods: ({ wereSeen }) => [
     {
       text: wereSeen
-        ? 'All pods are gone. Unless their workload was removed or has other labels now, find out why new pods are refused'
+        ? 'All pods are gone. Check that their workload still exists and has the same labels. If so, find out why new pods are refused'
         : 'No pod was found. If spec.discovery.pods.selector is right, find out why the pods are refused',
       action: { kind: 'ListRefusals' },
     },

@@ -11,7 +11,7 @@ export const NOTICE_STEPS = {
   PageserverSilent: {
     text: 'Check that the pageserver runs, and check the addresses and the token in spec.pageservers',
   },
-  PageserverStuck: { text: "Read the pageserver's log, and do not restart it" },
+  PageserverStuck: { text: "Read the pageserver's log, and do not restart the pageserver" },
   RecordsIncomplete: { text: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps' },
   StorageControllerSilent: {
     text: 'Check that the storage controller runs, and that the operator reaches it at spec.storageController.url',

@@ -94,7 +94,7 @@ function otherHarmlessStep(outage: NodeOutage): Advice {
     };
   if (remedy === 'AddNode')
     return {
-      text: 'The new pod needs a node that has no other safekeeper, and Kubernetes cannot schedule the pod on any such node. Add a node, unless an autoscaler adds one within a few minutes',
+      text: 'The new pod needs a node that has no other safekeeper, and Kubernetes finds no such node that can take the pod. Add a node, unless an autoscaler adds one within a few minutes',
     };
   if (remedy === 'RemoveFinalizer')
     return {

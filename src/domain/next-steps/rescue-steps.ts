@@ -37,8 +37,8 @@ interface Causes {
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: NewBranch;
   /**
-   * A compute writes to a damaged replica. Until the compute stops, the pageserver is always behind that replica, so its position does not
-   * show whether it can read all of the replica's WAL.
+   * A compute writes to a damaged replica. Until the compute stops, the pageserver is always behind that replica. So the operator cannot
+   * tell whether the damage has stopped the pageserver, or the pageserver merely lags.
    */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
   ShardsDiffer: NewBranch;
@@ -49,7 +49,7 @@ interface Causes {
    * not tried, because a compute is connected.
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
-  /** The seeds begin after WAL records that change no data, which only the pageserver's memory has. */
+  /** The last WAL records before the seeds' start change no data, so the pageserver does not upload them, and has them only in memory. */
   NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
@@ -112,7 +112,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   NotOnPageserver: ({ unarchive }) => ({
     problem:
-      'The pageserver does not list this timeline. If the timeline was not deleted, it is archived, and has to be unarchived.',
+      'The pageserver does not list this timeline. Unless the timeline was deleted, it is archived. In that case, unarchive it.',
     action: unarchive,
   }),
   TooFewSafekeepers: ({ replacedMajority }) => {
@@ -135,12 +135,12 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   ConfigurationUnknown: ({ url }) => ({
     problem:
-      "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members that the timeline had.",
+      "The timeline's membership configuration is unknown, or is being changed. The storage controller has to name the members before the rescue can go on. So make sure that spec.storageController is set, and finish or abort any migration of this timeline. The following command shows which members the controller names.",
     action: { kind: 'Get', url },
   }),
   FormerMemberInTheWay: setOldReplicaAside,
   FormerMemberUnreachable: ({ id }) => ({
-    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring that safekeeper back, on an empty disk if its own is lost. If the safekeeper is gone for good, name it in spec.replace.`,
+    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring that safekeeper back; if its disk is lost, start it on an empty disk. If the safekeeper can never run again, name it in spec.replace instead.`,
     action: { kind: 'ListPods' },
   }),
   MembersDiffer: ({ members }) => ({
@@ -149,7 +149,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   WalBehindGap: (cause) =>
     goOnInBranch(
-      "A replica has WAL beyond the pageserver's position, but the pageserver cannot read it: either there is a gap between that position and that WAL, or that WAL belongs to another history.",
+      "A replica has WAL beyond the pageserver's position, but the pageserver cannot read it. Either the WAL in between is missing, or the replica has another history than the pageserver.",
       cause,
     ),
   ComputeOnDamaged: ({ timelineId }) => ({
@@ -162,7 +162,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     ),
   HistoriesJoined: (cause) =>
     goOnInBranch(
-      "The database is corrupt: a compute started on outdated replicas, and the pageserver has appended that compute's WAL to older WAL that the compute lacked. A new branch keeps the older commits, and leaves out all commits of that compute.",
+      "The database is corrupt: a compute started on outdated replicas, so it lacked some older commits. The pageserver had those commits, and has appended that compute's WAL to them. A new branch keeps the older commits, and leaves out all commits of that compute.",
       cause,
     ),
   NoPreviousRecord: ({ timelineId, failure, ...cause }) => {
@@ -173,7 +173,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
         problem: `${why} The rescue has to write a new record, which would crash the running compute. ${stopCompute(timelineId)}The rescue then goes on.`,
       };
     return goOnInBranch(
-      `The missing WAL record cannot be written: ${failure}. ${why} The rescue goes on once the operator reaches the safekeepers' Postgres port. Give the timeline up only if you cannot open that port to the operator.`,
+      `${why} The rescue needs a new record, but that record cannot be written: ${failure}. The rescue goes on once the operator reaches the safekeepers' Postgres port. Give the timeline up only if you cannot open that port to the operator.`,
       cause,
     );
   },
@@ -188,7 +188,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       action: { kind: 'Check' },
     };
     return {
-      problem: `Safekeepers before release-9129 of Neon cannot create a timeline again after it was removed from them, unless they restart. ${text}.`,
+      problem: `The rescue has to remove the timeline from safekeepers and create it there again. Safekeepers before release-9129 of Neon cannot do that without a restart. ${text}.`,
       action,
     };
   },
@@ -252,18 +252,18 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
   const aboutCompute =
     compute === undefined
       ? ''
-      : `A compute that ${compute.writes ? 'writes WAL that the rescue gives up' : 'sends no WAL'} would create the replica again before the rescue can copy it. ${stopCompute(compute.timelineId)}`;
+      : `A compute ${compute.writes ? 'is writing a history that the rescue gives up' : 'may be connected without sending WAL'}. Once the replica is moved away, that compute would create it again, and so block the rescue. ${stopCompute(compute.timelineId)}`;
   const first = beforeStop([own], MOVE_IN_PLACE);
   if (first !== undefined)
     return {
-      problem: `${aboutCompute}Safekeeper ${own.id} has a directory of this timeline, which can be moved away only during a restart. ${first.text}.`,
+      problem: `${aboutCompute}Safekeeper ${own.id} has a directory of this timeline that blocks the rescue. It can be moved away only during a restart. ${first.text}.`,
       action: first.action,
     };
   const ids = (beforeStop(alike, MOVE_IN_PLACE) === undefined ? alike : [own]).map(({ id }) => id);
   const who = ids.length === 1 ? `Safekeeper ${own.id} has` : `Each of ${nameAll('safekeeper', ids)} has`;
   const parts = [
     aboutCompute,
-    `${who} a directory of this timeline, and no restore container with which the operator could move that directory away. `,
+    `${who} a directory of this timeline that blocks the rescue. Without a restore container, the operator cannot move that directory away. `,
     ids.length === 1
       ? ''
       : 'Handle one safekeeper at a time, and start no compute on the timeline until all of them have their copies. ',
@@ -283,7 +283,7 @@ function setOldReplicaAside({ members, former }: Causes['FormerMemberInTheWay'])
   return {
     problem:
       `The storage controller has migrated the timeline to ${nameAll('safekeeper', members)}. Safekeeper ${id} is no longer a member, so a rescue cannot use its old replica. ` +
-      `That replica has to go to quarantine, and commits that the pageserver has not read from it are then left out of the rescue. ${text}.`,
+      `That replica has to go to quarantine. If it has commits that the pageserver has not read, the rescue leaves them out. ${text}.`,
     action,
   };
 }
@@ -292,7 +292,7 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   const byHand: Advice = { text: 'Restart the safekeeper, and run rescue again' };
   const { text, action } =
     restart === undefined ? byHand : restartPod(restart, byHand, 'Restart its pod before you run rescue again');
-  const problem = `Safekeeper ${id} refuses to create the timeline again, because the rescue has removed its replica. ${text}.`;
+  const problem = `Safekeeper ${id} refuses to create the timeline again until it restarts, because the rescue has removed its replica. ${text}.`;
   if (restart === undefined || action !== undefined || goOn === undefined) return { problem, action };
   return {
     problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,
@@ -300,7 +300,10 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   };
 }
 
-/** Follows each advice to run pg_dump. A query hangs on a page whose latest WAL the pageserver may lack. */
+/**
+ * Appended to each advice to run pg_dump. The dump can hang, because a query waits for a page if the pageserver lacks the latest WAL for
+ * that page.
+ */
 export const IF_DUMP_HANGS =
   'If pg_dump hangs, copy the tables one at a time (docs/runbooks/lost-timelines.md#saving-rows-from-a-compute).';
 

@@ -83,7 +83,7 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
     text:
       `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
       `So stop this timeline's compute until safekeeper ${id} has its copy, because a compute would create an empty replica there. ` +
-      'Then remove the seal, and the operator copies the replica',
+      'Once the compute is stopped, remove the seal, so that the operator can copy the replica',
     action: liftsSeal,
   };
 }

@@ -263,13 +263,12 @@ function waitsForReplaced({ reason, stalled, replacedMajority = [], unheard = []
 export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
   return {
     text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
-    note: 'If the disk of such a safekeeper is gone for good, start it on an empty disk. Commits that only the lost disk had are lost, and a rescue follows.',
+    note: 'If the disk of such a safekeeper is gone for good, start the safekeeper on an empty disk. Commits that only the lost disk had are then lost, and the timeline needs a rescue.',
   };
 }
 
 /**
- * The placeholder for an unknown id. It is not a number, so the patch is invalid until somebody has read it and filled
- * it in.
+ * The placeholder for an unknown id. It is not a number, so the patch is invalid until a person has replaced the placeholder with an id.
  */
 const PLACEHOLDER = 'ID';
 

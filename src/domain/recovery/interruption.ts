@@ -31,7 +31,7 @@ export function interruption(
 /** Applies `spec.recovery.fencing`. */
 function idleness(input: PlanInput, lost: Replica): Plan | undefined {
   const { policy, nowMs } = input;
-  const what = `Safekeeper ${lost.id} lost its replica. Restoring it restarts the connected compute's walproposer`;
+  const what = `Safekeeper ${lost.id} lost its replica. Restoring the replica would restart the connected compute's walproposer`;
   switch (policy.fencing) {
     case 'Always':
       return undefined;

@@ -65,5 +65,5 @@ export function isSurvivorDecision(value: string | undefined): boolean {
 /** A warning that the decision restarts the walproposers of connected computes; empty if none is connected. */
 export function describeInterruption({ interrupts }: Proposal): string {
   if (interrupts === 0) return '';
-  return ` This restarts only the walproposer of ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}. Commits pause briefly.`;
+  return ` This restarts only the walproposer of ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}, not Postgres itself. Commits pause briefly.`;
 }

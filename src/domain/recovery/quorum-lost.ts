@@ -18,7 +18,8 @@ const COPY_FIRST =
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
   if (baseline?.conflict === undefined) return undefined;
   const sides = baseline.conflict.map(
-    ({ term, lsn }) => `one from ${term === INITIAL_TERM ? 'an unknown term' : `term ${term}`} up to ${formatLsn(lsn)}`,
+    ({ term, lsn }) =>
+      `one begins in ${term === INITIAL_TERM ? 'an unknown term' : `term ${term}`} and ends at ${formatLsn(lsn)}`,
   );
   return blocked(
     'QuorumLost',
@@ -94,14 +95,14 @@ export function planWithoutDonor(
         ? 'As long as the WAL of the hollow replicas grows, a compute is refilling them. Wait, and do not restart that compute. '
         : '') +
         `To restore the timeline by hand instead, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
-        `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then force-donor can accept what ${nameHolders(usable)} has.`,
+        `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then the annotation force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
     problem,
-    `The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept that replica.`,
+    `A rolled-back replica is left on ${nameHolders(older)}. If no better replica exists, delete this object, so that the operator forgets how far the WAL once reached. Then the annotation force-donor can accept that replica.`,
   );
 }
 

@@ -53,7 +53,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   }
   const others = [...reads.values()].filter(({ id }) => id !== recipient);
   const late = others.find(({ finishedMs }) => finishedMs > target.startedMs);
-  if (late !== undefined) return discarded(`safekeeper ${late.id} was read after the recipient`);
+  if (late !== undefined)
+    return discarded(`safekeeper ${late.id} was read after the recipient, but the recipient has to be read last`);
   const early = others.find(({ startedMs }) => startedMs < recheck.raisedAtMs);
   if (early !== undefined)
     return discarded(
@@ -88,8 +89,11 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   // missing WAL. The planning step recognizes such a replica by comparing it with a stored commit position, but this function does not have
   // that position.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
-  // A copy after `force-donor`, or without a fence, has so few witnesses that a majority could form without any of them. So for these
-  // copies every member that responds must have the fence's term. A compute of an older term then cannot write to any of those members.
+  // Check that the fence's term has reached enough members:
+  // - Normally, enough witnesses for a safe copy must have that term. Every majority then includes one of these witnesses, so a compute of
+  //   an older term cannot commit any more.
+  // - There are fewer witnesses than that if a person has forced the copy (`force-donor`), or if the copy has no fence. Then every member
+  //   that reports a replica must have the term, so that a compute of an older term can write to none of those members.
   const enough =
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
@@ -125,18 +129,20 @@ export function verifyReplica(
   donorNow: ReplicaStatus | undefined,
 ): string | undefined {
   const { floor, expected } = confirmed;
-  if (replica.term < floor) return `its term is ${replica.term}, below ${floor}`;
+  if (replica.term < floor)
+    return `its term is ${replica.term}, below ${floor}, the lowest term that the copy must have`;
   if (replica.lastLogTerm >= expected.lastLogTerm && replica.flushLsn >= expected.flushLsn) return undefined;
   if (donorNow !== undefined && compareLogEnds(replica, donorNow) >= 0) return undefined;
   return (
     `its log ends at ${formatLsn(replica.flushLsn)} in term ${replica.lastLogTerm}, ` +
-    `before ${formatLsn(expected.flushLsn)} in term ${expected.lastLogTerm}`
+    `but should reach ${formatLsn(expected.flushLsn)} in term ${expected.lastLogTerm}`
   );
 }
 
 /**
- * Whether the replica has a history that a person has given up. Such a replica looks intact here, and may have more WAL than the survivor.
- * It must have responded when the copy was planned, so that the plan knew of its history.
+ * Whether the replica has a history that a person has given up, so that it must not become the donor of a forced copy. `confirmIntent`
+ * would otherwise take it for intact, and it may have more WAL than the survivor. This applies only to a replica that responded when the
+ * copy was planned, and was no witness in that plan.
  */
 function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
   const wasHollow = raised.includes(id) && !witnesses.includes(id);

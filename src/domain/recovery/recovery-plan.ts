@@ -180,7 +180,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (returned !== undefined) {
     return blocked(
       'ReplacedSafekeeperRuns',
-      `Safekeeper ${returned} was replaced, but still responds. A compute with the old list of safekeepers could commit WAL there that the new members lack. Stop it, and keep it from starting again.`,
+      `Safekeeper ${returned} was replaced, but still responds. Stop it, and keep it from starting again. Otherwise a compute with the old list of safekeepers could commit WAL there that the new members lack.`,
     );
   }
   if (replicas.every(isWitness)) {
@@ -308,7 +308,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       'AllReplicasLost',
       'No member has this timeline any more.',
       'DeleteObject',
-      disksLost(`If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`),
+      disksLost(`If the timeline was moved or deleted on purpose, delete this object.${describeSeals(input)}`),
     );
   }
   const unreadable = replicas.filter(({ id }) => {
@@ -358,7 +358,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     proposal,
     message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
     cause: disksLost(
-      `To restore only this replica, without a rescue: the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
+      `You can also restore one lost replica without a rescue, by copying the best replica that is left. To do so, set the annotation safekeeper.dev/force-donor: "${proposal.id}", which accepts the loss of ${loss}.` +
         describeUnchecked(input) +
         describeLifting(input, lost.id) +
         describeUploaded(replicas, intent) +
@@ -397,7 +397,7 @@ function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan 
     untilMs: nowMs + RECHECK_MS,
     message:
       `The forced recovery waits: safekeeper ${running.id} still runs (${running.message}), ` +
-      'and a compute may keep writing to it. Stop it.',
+      'and a compute may keep writing to it. Stop that safekeeper.',
   };
 }
 

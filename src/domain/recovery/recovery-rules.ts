@@ -188,7 +188,7 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
   return wait(
     'WaitingForWitnesses',
     input.nowMs + RECHECK_MS,
-    `Safekeeper ${donor.id} cannot be the donor yet: it would send its replica without WAL, because its remote_consistent_lsn or backup_lsn is 0. Waiting until a pageserver and remote storage have reported a position.`,
+    `Safekeeper ${donor.id} cannot be the donor yet: it would send its replica without WAL. A safekeeper does that until it knows how far the pageserver has uploaded its data (remote_consistent_lsn), and how far the WAL is in remote storage (backup_lsn). Waiting until neither value is 0.`,
   );
 }
 

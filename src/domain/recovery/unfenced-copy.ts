@@ -56,8 +56,9 @@ export function planUnfencedCopy(
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
   if (unproven.length === 0) {
-    // The compute may have started on outdated replicas, and overwritten commits that the operator knows only as owed. `restore` cannot
-    // ask the pageserver about that.
+    // Copy only if every remaining replica has all of the baseline's history, and shows no sign of overwritten commits. The compute may
+    // have started on outdated replicas, and overwritten commits that lie after the baseline's end (see `Baseline.owedLsn`). Only the
+    // pageserver could rule that out, and `restore` cannot ask the pageserver.
     const hasAll = ({ status }: Witness) =>
       baseline === undefined ||
       (relate(baseline, status).kind === 'Extension' && unseenForkOf(baseline, status) === undefined);

@@ -51,7 +51,7 @@ function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | 
     history.filter(({ term }) => term <= archive.lastLogTerm).map(({ term, lsn }) => `${term} from ${formatLsn(lsn)}`);
   const [ours, theirs] = [upTo(archive.termHistory), upTo(donor.termHistory)];
   if (archive.lastLogTerm !== donor.lastLogTerm || ours.join() === theirs.join()) return undefined;
-  return `The archive and safekeeper ${donor.id} have different term histories (${ours.at(-1)}; ${theirs.at(-1)}): they do not belong to the same history of WAL.`;
+  return `The archive and safekeeper ${donor.id} have different term histories, so they do not belong to the same history of WAL. The archive has term ${ours.at(-1)}, and the safekeeper has term ${theirs.at(-1)}.`;
 }
 
 function describe({ flushLsn, lastLogTerm }: LogEnd): string {

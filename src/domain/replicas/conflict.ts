@@ -139,9 +139,11 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * Where the log diverges from the baseline. Undefined if that is not known exactly, because the log may have diverged before the
- * oldest term that the baseline keeps. A log that begins later than the baseline diverges at its own beginning. The logs that fit the
- * baseline (`fitting`) are asked first who wrote there, because they have all terms, and may have later commits.
+ * Where the log diverges from the baseline. Undefined if that is not known exactly, because the log may have diverged before the oldest
+ * term that the baseline keeps.
+ *
+ * A log that begins later than the baseline diverges at its own beginning. Such a log is compared with the logs that fit the baseline
+ * (`fitting`) first, and with the baseline itself last. Those logs have complete term histories, and may have later commits.
  */
 function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
   if (known === undefined) return undefined;

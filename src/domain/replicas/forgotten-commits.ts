@@ -27,9 +27,10 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Without `spec.pageservers`, do not raise the stored owed LSN. That would make the replicas hollow until a rescue, and that rescue
-  // could not run. Do raise it if a pageserver merely has not responded yet, because a waiting compute starts as soon as that pageserver is
-  // back, and overwrites the lost commits before the operator has read the pageserver's position.
+  // If the pageserver's position is unknown, it depends on the cause whether the safekeepers' reports (`told`) may raise the owed LSN:
+  // - If `spec.pageservers` is not set, they may not. The replicas would stay hollow until a rescue, and that rescue could not run.
+  // - If a pageserver merely has not responded yet, they may. A waiting compute starts as soon as that pageserver is back, and could
+  //   overwrite the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -46,10 +47,12 @@ export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatu
 }
 
 /**
- * While some member reports no replica, stores `shownLsn` as the baseline's `owedLsn`. `shownLsn` is known to be committed, but no reported
- * replica reaches it. The member may be unreachable, or it may have lost its disk. If it returns with a replica, even one from an old disk,
- * that replica's WAL is compared with the stored LSN. The LSN is not stored as the member's own commit position, because the member would
- * then be hollow whenever it lacks the commit. But a single member that lacks a commit may merely lag.
+ * Updates the baseline's `owedLsn`. `shownLsn` is known to be committed, but no reported replica reaches it. It is stored while some member
+ * reports no replica, because that member is unreachable or has lost its disk. If the member returns with a replica, even one from an old
+ * disk, that replica's WAL is compared with the stored LSN. `owedLsn` is cleared once a replica reaches it.
+ *
+ * Storing the LSN as that member's own commit position would be wrong. The member would then count as hollow whenever it lacks the commit,
+ * although a single member that lacks a commit may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);

@@ -64,9 +64,11 @@ export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined)
 }
 
 /**
- * Whether the replica is hollow because a compute whose election the operator has missed may have replaced commits (`unseenForkOf`).
- * Only the pageserver's last commit can tell. If that commit could not be compared, the replica is hollow only if the timeline is already
- * known to have lost its quorum (`shortfall`). Otherwise the members were merely unreachable, and probably have their original WAL.
+ * Whether the replica must count as hollow because a new compute may have overwritten commits on it. `unseenForkOf` raises that suspicion,
+ * and the replica is then compared with the pageserver's last commit:
+ * - If the replica has that commit, it is not hollow. If it has different WAL there, it is hollow.
+ * - If the comparison is inconclusive, the replica is hollow only if all replicas were once found behind the pageserver (`shortfall`).
+ *   Otherwise the members were merely unreachable, and probably have their original WAL.
  */
 function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undefined, ingested: Ingested | undefined) {
   if (status === undefined || baseline === undefined || unseenForkOf(baseline, status, ingested) === undefined)
@@ -75,8 +77,8 @@ function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undef
 }
 
 /**
- * If a compute has sent a witness its lost WAL again, marks that witness as hollow until the new WAL is proven to continue the pageserver's
- * WAL.
+ * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has sent the
+ * witness WAL again after a loss, or if a new compute may have overwritten commits on the witness.
  */
 export function judgeByShortfall(
   baseline: Baseline | undefined,
@@ -86,9 +88,9 @@ export function judgeByShortfall(
 ): readonly Replica[] {
   const whyHollow = (replica: Replica) => {
     if (awaitsPageserver(replica, recorded, ingested) || mayHideJoin(replica, ingested))
-      return 'a compute has sent this replica WAL again, but the pageserver has read none of it';
+      return "a compute has sent WAL to this replica again, but that WAL is not proven to continue the pageserver's history";
     return mayReplaceUnseenCommits(replica, baseline, ingested)
-      ? "a new compute may have overwritten commits on this replica: its WAL is not proven to be the pageserver's"
+      ? 'a new compute may have overwritten commits on this replica: the replica is not proven to have the same WAL as the pageserver'
       : undefined;
   };
   return replicas.map((replica) => {
@@ -134,6 +136,6 @@ function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestL
   if (flushLsn < highestLsn)
     return `its WAL ends at ${formatLsn(flushLsn)}, though the pageserver has WAL up to ${formatLsn(highestLsn)}`;
   if (timelineStartLsn > lowestLsn + PAGE_HEADER_BYTES_MAX)
-    return `its WAL begins at ${formatLsn(timelineStartLsn)}, though the pageserver needs it from ${formatLsn(lowestLsn)}`;
+    return `its WAL begins at ${formatLsn(timelineStartLsn)}, though the pageserver needs the WAL from ${formatLsn(lowestLsn)} on`;
   return undefined;
 }

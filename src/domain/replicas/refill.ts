@@ -42,7 +42,7 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
-  const message = 'it has lost WAL, and no intact replica confirms that it has got that WAL back';
+  const message = 'it lost WAL earlier, and may still lack commits: no intact replica is left for a comparison';
   return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
 }
 
@@ -146,13 +146,14 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
   const furthest = witnesses.reduce((far, { status }) => maxLsn(far, status.flushLsn), INVALID_LSN);
   const start = witnesses.reduce((far, { status }) => maxLsn(far, status.timelineStartLsn), INVALID_LSN);
   const missingBytes = Number(furthest - maxLsn(hollow.status?.flushLsn ?? INVALID_LSN, start));
-  const missing = `${toMiB(Math.max(0, missingBytes))} MiB are missing`;
+  const missing = `${toMiB(Math.max(0, missingBytes))} MiB of WAL are missing`;
   if (isWaiting) {
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
-    const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
+    const prevention =
+      'To keep computes from creating empty replicas, begin their setting neon.safekeepers with g#N: (N is the generation).';
     return (
-      `Safekeeper ${hollow.id}: ${hollow.message}. The replica has no vote, because it lacks the timeline's configuration. The ` +
-      `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL: ${missing}.${isNew ? ` ${prevention}` : ''}`
+      `Safekeeper ${hollow.id}: ${hollow.message}. The replica has no vote, because it lacks the timeline's membership configuration. The ` +
+      `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL. ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
   const refill =
@@ -160,7 +161,7 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
       ? 'A compute could send this replica its missing WAL, but is connected only to other members so far'
       : 'A compute is connected, and sends this replica its missing WAL';
   return (
-    `Safekeeper ${hollow.id}: ${hollow.message}. ${refill}: ${missing}. ` +
+    `Safekeeper ${hollow.id}: ${hollow.message}. ${refill}. ${missing}. ` +
     'Until that WAL has arrived, the replica votes with incomplete WAL, so commits can be lost.'
   );
 }

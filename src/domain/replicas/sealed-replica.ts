@@ -63,7 +63,7 @@ export function planSealedBesideSurvivor(
  */
 export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
   const isSealed = sealsOf(input).size > 0;
-  return isSealed ? ' It is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';
+  return isSealed ? ' The timeline is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';
 }
 
 /** A sentence to add to the advice about `force-donor`; empty unless a person has to remove a seal first. */

@@ -220,8 +220,9 @@ export function learnPositions(
  * The position to store for a hollow replica: the one from before it became hollow. The next read is compared with the stored position, so
  * a replica that went back would look healthy if its lower position were stored.
  *
- * The commit position still rises with the commits of a new history. All replicas of that history count as hollow until a person's decision
- * is carried out, but a compute commits on them meanwhile. `restore` needs the position to notice that such a replica was rolled back.
+ * There is one exception. If Neon has switched to a new history, all replicas of that history count as hollow until a person's decision is
+ * carried out. A compute may commit on them meanwhile, so their stored commit position is raised with those commits. `restore` needs that
+ * position to notice if such a replica is rolled back.
  */
 function positionOfHollow(known: RecordedReplica, log: Log, baseline: Baseline | undefined): RecordedReplica {
   if (baseline?.replacedBytes === undefined || !hasWal(log)) return known;

@@ -28,7 +28,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `No compute sends the replica its missing WAL. The operator withholds the timeline's configuration (generation ${members.membership.generation}) from it, so that the replica cannot vote with incomplete WAL`
+      ? `No compute sends the replica its missing WAL. The operator withholds the timeline's membership configuration (generation ${members.membership.generation}), so that the replica cannot vote with incomplete WAL`
       : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
@@ -84,8 +84,9 @@ function repairOf(
 }
 
 /**
- * Whether the compute may not know the hollow replica's safekeeper at all. Such a compute computes `peer_horizon_lsn` without that
- * safekeeper, so every new copy there looks hollow again at the next commit. With generations, the configuration names the members.
+ * Whether the hollow replica's safekeeper may be missing from the compute's list of safekeepers. The compute then advances
+ * `peer_horizon_lsn` without waiting for that safekeeper, so every new copy there looks hollow again at the next commit. This is checked
+ * only without generations, because with generations the membership configuration names the members.
  */
 function leftOut(
   hollow: Replica,

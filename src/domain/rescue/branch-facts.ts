@@ -52,8 +52,8 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
 }
 
 /**
- * Removes deleted branches from `lost`, unless that list is full. A full list means that all branches are lost, also those that it does not
- * name, and a shorter list would no longer say so.
+ * Removes deleted branches from `lost`, unless that list is full. A full list means that all branches are lost, even those that are not
+ * listed. Removing an entry would take that meaning away.
  */
 export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) => boolean): BranchFacts {
   if (facts.lost.size >= LOST_BRANCHES_MAX) return facts;

@@ -52,8 +52,9 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The id of the branch that the status advises. The id changes with the advised LSN, so that a branch at an LSN that has turned out to be
- * wrong does not retire the timeline. If a person has to choose the LSN, the id stays the same whatever the operator learns meanwhile.
+ * The id of the branch that the status advises. Creating a branch with this id retires the timeline. The id changes with the advised LSN,
+ * so a branch that follows outdated advice does not retire the timeline. If a person has to choose the LSN, the id stays the same whatever
+ * the operator learns meanwhile.
  */
 export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<typeof branchPointOf>): string {
   const isChosenByPerson = doubtAboutShards(...facts)?.kind === 'Unproven';

@@ -105,8 +105,9 @@ function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined 
 }
 
 /**
- * Whether the foreign compute may have written the last WAL of this replica. Its term says so, unless the replica is intact, or the bytes
- * show that two computes had this term: the replica has the pageserver's last commit, and another replica of the term has different WAL.
+ * Whether the foreign compute may have written the last WAL of this replica. That is assumed if the replica's last WAL is from
+ * `foreignTerm`, with two exceptions. One is an intact replica. The other is a replica that has the pageserver's last commit, while another
+ * replica of the same term differs from the pageserver: two computes then had this term, and the foreign one wrote the other replica.
  */
 export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTerm: Term | undefined): boolean {
   const ofTerm = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === foreignTerm);
@@ -115,9 +116,10 @@ export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTe
 }
 
 /**
- * Whether the foreign compute would go on writing on copies of this replica. Disks that have forgotten their votes can give that compute
- * the very term that wrote the replica's last WAL. Elected by the copies, the compute would take that WAL for its own, and append its
- * different history to it. Seeds are safe from that, because their term history never names the foreign compute's term.
+ * Whether the foreign compute would go on writing on copies of this replica. Disks that have forgotten their votes can elect that compute
+ * in the same term in which another compute wrote the replica's last WAL. If the copies then elected the foreign compute, it would mistake
+ * their WAL for its own, and append its different history to that WAL. Seeds are safe from that, because their term history never names the
+ * foreign compute's term.
  */
 export function invitesForeignCompute({ lastLogTerm }: ReplicaStatus, foreignTerm: Term | undefined): boolean {
   return lastLogTerm === foreignTerm;
@@ -192,8 +194,9 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
 }
 
 /**
- * Whether a compute streams to replicas that all end before the pageserver's position. Their commits must then be compared with the
- * pageserver's before a rescue is planned, because only that comparison can prove the compute's history to {@link endsBeforePageserver}.
+ * Whether a compute streams to replicas that all end before the pageserver's position. The replicas' commits must then be compared with the
+ * pageserver's before a rescue is planned. Without that comparison, {@link endsBeforePageserver} could mistake a healthy compute for a
+ * foreign one.
  */
 export function mayStreamOtherHistory(observation: Observation, { highestLsn }: Ingested): boolean {
   const logs = answersOf(observation).flatMap(({ status }) => (hasWal(status) ? status : []));

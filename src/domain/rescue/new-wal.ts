@@ -36,9 +36,9 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Whether the replica has only the elections of a compute that did not start: the compute is gone, or Postgres cannot start at the
- * pageserver's position. Nothing was written on such a replica, so the rescue replaces it, and still searches remote storage. That is not
- * possible in a pod with `restore`, which creates no seed after any election.
+ * Whether a compute was elected on the replica, but then failed to start. The signs are that the replica has no WAL, and that either the
+ * compute is gone or Postgres cannot start at the pageserver's position. The rescue replaces such a replica, and still searches remote
+ * storage. The result is false in a pod with `restore`, because `restore` creates no seed after any election.
  */
 function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Holder): boolean {
   const isEmpty = !hasWal(status) && status.termHistory?.every(({ lsn }) => lsn === rescue.lsn) === true;

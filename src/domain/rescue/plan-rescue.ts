@@ -119,8 +119,8 @@ function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): Rescue
 
 /**
  * The members whose replica a rescue with seeds has to delete, because no `restore` can move it to quarantine. Deleting an empty replica
- * needs no consent. But beside a replica with WAL, an empty one is listed too if a compute has connected to it, because that compute may
- * copy the outdated WAL there at any moment.
+ * needs no consent. But an empty replica is listed too if a compute has connected to it and another listed replica has WAL. The compute may
+ * copy that outdated WAL to the empty replica at any moment.
  */
 function replicasToDelete({ replicas, managed }: RescueInput): SafekeeperId[] {
   const logs = replicas.flatMap(({ id, status }) =>

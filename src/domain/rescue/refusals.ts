@@ -41,7 +41,8 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   )
     return 'WalBehindGap';
   // The search of remote storage and the wait for a compute both need a seed, and a seed never replaces usable WAL after its LSN. So refuse
-  // if every member has such WAL. The plan has not chosen any of it for the pageserver to read, for example because it is damaged.
+  // if every member has such WAL. That happens if the plan does not let the pageserver read that WAL first, for example because the
+  // replicas are damaged.
   const canTakeSeed = ({ id, status }: Replica) =>
     !plan.absent.includes(id) && (status === undefined || !isBeyond(status, plan, baseline));
   if (!replicas.some(canTakeSeed)) return 'WalBehindGap';

@@ -58,8 +58,8 @@ interface Leaving {
  * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
  * may lie after `endLsn`.
  *
- * Such a compute's uploads count as soon as a plan has identified the compute. Only its replicas show them, and those may be lost before a
- * rescue looks into remote storage.
+ * The uploaded WAL of such a compute is counted as soon as a plan has identified the compute, even before the rescue begins. The reason is
+ * that the operator learns of those uploads only from the compute's replicas, which may be lost before a rescue searches remote storage.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))

@@ -116,8 +116,9 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 
 /**
  * Reopens a finished rescue if the compute from before the loss connects to the seeds. That can happen long after the rescue has ended,
- * because a compute may cache the safekeepers' old addresses. The rescue stays finished after a new loss, which needs a new decision: if a
- * majority of the seeds is gone, or if the seeds are empty again although a compute has committed on them.
+ * because a compute may cache the safekeepers' old addresses. The rescue is not reopened after a new loss, because that loss needs a new
+ * decision. There is a new loss if the remaining seeds are no majority, or if the seeds are empty again although a compute has committed on
+ * them.
  */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   const isUnwritten = (input.baseline?.endLsn ?? rescue.lsn) <= rescue.lsn;

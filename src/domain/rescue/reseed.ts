@@ -151,9 +151,9 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 });
 
 /**
- * Whether the compute from before the loss has reached one of the present seeds. Having found it earlier is not enough, because it may have
- * died since, together with the seed that it had reached. An open connection cannot be required: a seed rejects that compute's WAL, so the
- * compute is connected only for a moment each second.
+ * Whether the compute from before the loss has connected to one of the seeds that exist now. It is not enough that the rescue found the
+ * compute earlier: the compute may have died since, and the seed to which it connected may be gone too. An open connection cannot be
+ * required: a seed rejects that compute's WAL, so the compute is connected only for a moment each second.
  */
 function hasOldComputeCome({ rescue, replicas, seed }: Scene): boolean {
   const isMet = ({ status }: Holder) => isSeed(status, seed) && status.hasMetCompute === true;

@@ -78,8 +78,8 @@ export function isBeyond(
 }
 
 /**
- * Whether a peer has usable WAL after the end of the seed or relay that is to be created. A relay ends where the WAL ends that it serves
- * from remote storage.
+ * Whether a peer has usable WAL after the end of the seed or relay that is to be created. A relay's end is the end of the WAL that it
+ * serves from remote storage.
  */
 export function isPeerInTheWay(peer: ReplicaStatus, seed: Seed, history: History | undefined): boolean {
   return isBeyond(peer, { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn }, history);

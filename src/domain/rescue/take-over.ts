@@ -164,7 +164,7 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (rescue.compute === undefined) return appending;
   // Do not enter `Appending` while a compute from before the seeds runs, whether it sends no WAL or has started on outdated replicas. The
   // WAL record that the rescue writes in that phase would make the compute panic and lose its cache, which may have the only copy of the
-  // newest rows. A seed hardly ever lists such a compute, so a seed without a connection does not prove that the compute has stopped.
+  // newest rows. Such a compute connects only for a moment at a time, so it may still be running even if no seed reports a connection.
   if (statuses.some(({ computes }) => computes > 0)) return { kind: 'Refuse', refusal: 'NoPreviousRecord' };
   const ids = seededOf(input, rescue).map(({ id }) => id);
   return requireQuorum(input, rescue) ?? { kind: 'ListenForCompute', ids, ifSilent: appending.rescue };

@@ -33,10 +33,12 @@ export function whyOutdated(
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // Check whether the replica has lost commits that it once had. The member's stored commit position can lie after the baseline's end, for
-  // example at a rescue's seed. If one history has replaced another, that position may still belong to the old history, so a replica with
-  // all of the new history is accepted. A replica that lags in the new history cannot be told from one that was rolled back, and must not
-  // vote.
+  // The replica has lost commits if it ends before the commit position that is stored for this member. That position can lie after the
+  // baseline's end, for example at a rescue's seed.
+  //
+  // There is one exception. If one history has replaced another, the stored position may still belong to the old history. So a replica that
+  // has all of the new history is accepted. A replica with only part of the new history is not exempt: it may merely lag, but it may also
+  // have been rolled back.
   const hasNewHistory =
     baseline.replacedBytes !== undefined && baseline.conflict === undefined && own.flushLsn >= baseline.endLsn;
   const hasLost = own.flushLsn < commitLsn && !hasNewHistory;

@@ -14,8 +14,8 @@ import type { Installation } from './installation.ts';
 export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =
-  `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
-  "all replicas, the operator deletes the PVC of that node's safekeeper, retains the old volume, and refills a new one. To replace volumes only by hand, remove replaceVolumesAfter.";
+  `The volumes are bound to their nodes. If a safekeeper's node stays down for ${USUAL_DELAY.replaceVolumesAfter}, or stays drained that long in an upgrade, the safekeeper gets a new volume: ` +
+  'the operator deletes its PVC and retains the old volume, and restore refills the new volume. This happens only while the other safekeepers have all their replicas. To replace volumes only by hand, remove replaceVolumesAfter.';
 
 /** Whether at least one safekeeper has a volume that is bound to a node. False if the user may not read the volumes. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
@@ -45,7 +45,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
       : []),
     ...(view.status.protection?.retainedVolumes ?? []).map(
       ({ volume, safekeeper }) =>
-        `Volume ${volume} has outdated WAL of safekeeper ${safekeeper}. When you no longer need it, run ${command(view, { kind: 'DeleteVolume', volume })}, and wipe its disk.`,
+        `Volume ${volume} is an old volume of safekeeper ${safekeeper}, and its WAL is outdated. When you no longer need that volume, run ${command(view, { kind: 'DeleteVolume', volume })}, and wipe its disk.`,
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>

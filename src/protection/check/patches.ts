@@ -69,7 +69,7 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
   );
   if (blind.length > 0)
     notes.push(
-      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. ${describeAdvice(APPLY_PATCHES, patching.view)}`,
+      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss the partial segments that are stored there. ${describeAdvice(APPLY_PATCHES, patching.view)}`,
     );
   return notes;
 }

@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
   | 'Repair'
   /**
-   * The operator restarts this pod together with another pod that a rescue restarts. The operator does so only if none of this pod's
-   * timelines can commit anyway.
+   * A rescue restarts another pod, and the operator restarts this pod at the same time. The operator does so only if all timelines of this
+   * pod are already unable to commit.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -89,8 +89,8 @@ const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The removals that are allowed even if the new pod will have no `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * The removals that go ahead even without proof that the new pod will work. Only two kinds wait for that proof. `Adopt` (a restart that
- * adds `restore`) waits because postponing it does no harm. `RestartAll` waits because it leaves no safekeeper running.
+ * The removals that go ahead even if there is doubt that the new pod will work. Only two kinds wait until such a doubt is resolved. `Adopt`
+ * (a restart that adds `restore`) waits because postponing it does no harm. `RestartAll` waits because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */

@@ -56,7 +56,7 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   if (known.size < USUAL_MEMBER_COUNT && view.spec.protection?.acceptedFindings?.includes('TooFewSafekeepers') !== true)
     return "fewer than three safekeepers are known, so this safekeeper's disk may have the last copy of the WAL";
   if (mayHaveAllTimelines(view, id))
-    return "the other safekeepers have no timeline, and this safekeeper's disk was never read, so it may have the only copies";
+    return "the other safekeepers have no timeline, and this safekeeper's disk was never read, so that disk may have the only copies of the timelines";
   return view.status.missing === undefined
     ? undefined
     : "some timelines are missing, and this safekeeper's disk may have their last copy";

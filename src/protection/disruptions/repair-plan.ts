@@ -41,9 +41,9 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * After this many restarts that have not helped a crashing safekeeper or a stuck replica (`GUESSES`), the operator delays every further
- * restart of that safekeeper for the same cause. Below this number, the operator delays a restart only if it is for the same timelines as
- * the previous restart.
+ * Limits the restarts for a crashing safekeeper or a stuck replica (`GUESSES`). Once this many of them have not helped, the operator delays
+ * every further restart of that safekeeper for the same cause, whichever timelines are affected. Until then, a restart is delayed only if
+ * it concerns the same timelines as the previous restart.
  */
 const GUESSES_MAX = 2;
 
@@ -58,8 +58,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
   const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
-    // A backoff is the delay before a safekeeper's next restart. Drop backoffs that ended more than `PAUSE_MAX_MS` ago, and those that end
-    // further than that in the future because the clock was set back.
+    // A backoff is the delay before a safekeeper's next restart. Drop backoffs that ended more than `PAUSE_MAX_MS` ago. Also drop those
+    // that end more than `PAUSE_MAX_MS` from now, which happens only if the clock was set back.
     .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
     .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({

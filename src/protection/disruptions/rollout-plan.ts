@@ -45,8 +45,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // With the purpose `Rollout`, unlike `Revive`, gate.ts allows the deletion only if the new pod can start. Use `Rollout` if the old
-      // pod is ready, because a ready pod may still serve computes even if the operator's last scan got no response from it.
+      // A pod that is ready may still serve computes, even if the operator's last scan got no response from it. So such a pod gets the
+      // purpose `Rollout`, for which gate.ts allows the deletion only if the new pod can start. `Revive` skips that check.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);

@@ -98,7 +98,7 @@ function ofNode(view: NextPodView, pod: Pod, site: Site): Obstacle[] {
       (next.spec.nodeSelector?.[HOSTNAME] ?? '') === node.metadata.labels?.[HOSTNAME];
     return [
       {
-        message: `${its} ${why}, and the new pod ${isBound ? 'can' : 'may be able to'} run only there`,
+        message: `${its} ${why}, and the new pod ${isBound ? 'can run only there' : 'might not fit on any other node'}`,
         advice:
           stateOf(node).state === 'Cordoned'
             ? { text: 'Uncordon the node', action: { kind: 'Uncordon', nodes: [node.metadata.name] } }

@@ -83,7 +83,7 @@ function checkBudgets(evidence: Evidence): Finding[] {
       ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may evict a safekeeper that timelines need.`
       : `PodDisruptionBudget ${first.metadata.name} is used instead of the operator's own budget, but counts a ready pod as healthy even if its disk is empty.`;
   const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
-  const message = `${cause} The webhook does not guard evictions either${why}, so the operator repairs no pod.`;
+  const message = `${cause} The operator's webhook does not guard evictions either${why}, so the operator restarts no pod for a repair.`;
   const other =
     first === undefined
       ? "exempt the operator's budget from that policy"
@@ -146,7 +146,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
         finding('DataVolumeUnknown', `Cannot determine the data volume of ${names}.`, {
-          text: 'Name the container safekeeper, and pass it --datadir with an absolute path. If the volume mount has a subPathExpr, define the variables that it uses directly in the container env',
+          text: 'Give the name "safekeeper" to the container that runs the safekeeper, and pass --datadir with an absolute path. If the volume mount has a subPathExpr, define the variables that it uses directly in the container env',
         }),
     ),
     ...findingFor(
@@ -158,7 +158,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
           isRefilled
             ? { text: 'Mount a PersistentVolumeClaim at the data directory' }
             : {
-                text: 'Turn on injectRestore and guardRollouts in spec.protection first, because the next step restarts each pod on an empty disk. Then mount a PersistentVolumeClaim at the data directory',
+                text: 'Turn on injectRestore and guardRollouts in spec.protection first. Then mount a PersistentVolumeClaim at the data directory. The order matters, because adding the claim restarts each pod on an empty disk',
               },
         ),
     ),
@@ -263,7 +263,7 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so it would create a deleted pod again from the old template. With guardRollouts, a rollout could then never replace a broken pod.`,
+        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so it would create a deleted pod again from the old template. If the operator guarded the rollout, a broken pod would therefore never get the new template.`,
         { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),
@@ -340,7 +340,7 @@ function checkVersions(evidence: Evidence): Finding[] {
   const unread = all.filter((id) => surveys.get(id)?.timelines === undefined);
   const findings: Finding[] = [];
   if (old.length > 0) {
-    const message = `The build of safekeeper ${old.join(', ')} is older than July 2025: it does not report free space, and may report a deleted timeline as lost.`;
+    const message = `The Neon build of ${nameAll('safekeeper', old)} is older than July 2025. Such a build does not report free space, and may report a deleted timeline as lost.`;
     findings.push(finding('SafekeeperTooOld', message, { text: "Upgrade Neon's image" }));
   }
   if (unread.length > 0 || all.length === 0) {

@@ -114,7 +114,9 @@ export function protectedCondition(
 ): ConditionClaim {
   const [first] = findings;
   const note =
-    accepted.length === 0 ? '' : ` Accepted: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
+    accepted.length === 0
+      ? ''
+      : ` Accepted findings: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
   if (first === undefined)
     return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: `A lost disk would be healed.${note}` };
   const advice: Advice = { text: 'Run', action: { kind: 'Check' }, rest: '' };

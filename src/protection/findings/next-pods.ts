@@ -53,14 +53,14 @@ function checkContainer(evidence: Evidence): Finding[] {
     const message = `The next pod of ${unselected.of} would not match the selector, so the operator would neither find it nor give it a restore container.`;
     return [
       finding('NoRestore', message, {
-        text: "Use only labels of the workload's own selector in spec.discovery.pods.selector",
+        text: "In spec.discovery.pods.selector, use only labels that are also in the workload's own selector",
       }),
     ];
   }
   if (need === 'No') return [];
   if (spec.source.kind === 'static') {
     const message =
-      'Cannot check whether safekeepers that are listed by URL run restore at startup. Timelines without membership generations need it.';
+      'Cannot check whether safekeepers that are listed by URL run restore at startup. Without restore, a lost disk can lose commits of timelines that have no membership generations.';
     return [finding('Undetermined', message, { text: 'Use spec.discovery for safekeepers in pods' })];
   }
   const why =
@@ -68,7 +68,7 @@ function checkContainer(evidence: Evidence): Finding[] {
       ? 'timelines have no membership generations'
       : 'the timelines are not known to have membership generations';
   const describe = (what: string, fix: Steps) =>
-    finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
+    finding('NoRestore', `${what}. Because ${why}, a start on an empty disk can lose commits.`, fix);
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
   if (lacking.length > 0)
     return [describe(`There is no restore container in ${namePods(lacking)}`, adviseRestarts(evidence, lacking))];
@@ -83,7 +83,9 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
   const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
   if (protection?.injectRestore === true && obstacle !== undefined)
     return [
-      { text: `The operator does not restart these pods, because ${obstacle}` },
+      {
+        text: `The operator does not restart these pods, because at least one of them has to be restarted by hand: ${obstacle}`,
+      },
       restartOne(evidence, 'Restart one pod, and check again when it is back', pods),
     ];
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
@@ -169,7 +171,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
 
 function webhookNotCalled(evidence: Evidence, byPolicy = false): Finding {
   const { certificateExpiresAtMs = Infinity, nowMs, spec, operator } = evidence;
-  const which = byPolicy ? ' after a change of the template' : '';
+  const which = byPolicy ? ' once the pod template changes' : '';
   const effect =
     (spec.protection?.failurePolicy === 'Fail' ? 'No new pod is created' : 'New pods get no restore container') + which;
   return certificateExpiresAtMs < nowMs

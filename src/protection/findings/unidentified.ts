@@ -28,7 +28,9 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
   // hold timelines that the operator has never seen.
   if (isNewCluster(evidence) && !down.some(isPinned)) return [];
   const shown = down.slice(0, PODS_SHOWN);
-  const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);
+  const message = shown.map(
+    ({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its safekeeper's id.`,
+  );
   return [finding('PodUnidentified', message.join(' '), shown.map(askForId))];
 }
 

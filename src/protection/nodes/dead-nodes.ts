@@ -65,7 +65,7 @@ interface Turn {
 }
 
 const SURROUNDINGS_RECHECK_MS = 20_000;
-/** A decision for a new volume is dropped if the old claim has not been deleted after this time. */
+/** The operator abandons a volume replacement if it has not deleted the old claim this long after deciding on the replacement. */
 const START_TIMEOUT_MS = 5 * 60_000;
 
 /**

@@ -136,8 +136,9 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
 }
 
 /**
- * The next step while the new pod is not scheduled: either wait, or change the stored decision so that it excludes nodes by name
- * (`placeByNames`). The pending pod lacks those exclusions, so a later step deletes it, and its workload creates it again.
+ * The next step while the new pod is not scheduled: either wait, or change the stored decision so that it names the nodes to avoid
+ * (`placeByNames`). After such a change, the pending pod lacks the node affinity for those names. A later step therefore deletes the pod,
+ * and the workload creates a new pod, to which the webhook adds that affinity.
  */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
@@ -288,7 +289,7 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 
 /**
  * Whether the node is back without the disk, because a replaced or wiped machine has registered under the old node's name. False if the
- * node returned only after it was decided to replace the volume, because the node's return cancels that decision.
+ * node returned after the decision to replace the volume, because such a return is meant to cancel the decision.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

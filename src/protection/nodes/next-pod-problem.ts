@@ -7,9 +7,9 @@ import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
 /**
- * Takes the findings `PeersUnreachable` out of the view, because they only warn a person who orders a new disk. Such a finding is from a
- * pod's last start, and its cause may be long gone. Only a restart of that pod could show that, but no pod may restart while a safekeeper is
- * down. So a refusal would last for ever.
+ * Removes the findings `PeersUnreachable` from the view, so that they do not make `repair --new-disk` refuse. They are only a warning for
+ * the person who runs that command. Such a finding dates from a pod's last start, and its cause may be long gone. Only a restart of that
+ * pod could clear the finding, but no pod may restart while a safekeeper is down. So the command would refuse for ever.
  */
 export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
   const { findings, status } = view;

@@ -70,7 +70,7 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
   const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
     ? `the new volume may be created on node ${wrong.metadata.name}, where the pod either cannot run, or would share a node or a zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
-    : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
+    : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore, so that the webhook can steer the pod to a free node' : 'Add a node'}`;
   return err({ why, finding: reason });
 }
 
@@ -79,8 +79,8 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
  *
  * The constraint is meant to keep the pod off the other safekeepers' nodes, but it counts only existing pods. If another safekeeper has
  * lost its pod, that safekeeper's node looks free. The scheduler may then keep choosing that node, and our webhook refuses the choice each
- * time (claim-guard.ts). The constraint is replaced only once a suitable node is free, because Karpenter adds no node for a pod whose
- * affinity names nodes.
+ * time (claim-guard.ts). The constraint is replaced only once a suitable node is free. Until then Karpenter may have to add a node, and it
+ * adds none for a pod whose affinity names nodes.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';

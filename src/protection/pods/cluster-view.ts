@@ -24,8 +24,8 @@ export interface ClusterView {
 }
 
 /**
- * The id of the pod's safekeeper. It is the id that the safekeeper has reported, or, if it has not responded yet, the id derived from the
- * pod's command line, claim or name. The result is cached, because each pod's roster needs the ids of all pods.
+ * The id that the pod's safekeeper has reported. If the safekeeper has not responded yet, the id is derived from the pod's command line,
+ * claim or name. The result is cached, because each pod's roster needs the ids of all pods.
  */
 export const idOf = remembered(
   (view: ClusterView, pod: Pod) => entryOf(view, pod)?.id ?? identify(pod, view.identities),

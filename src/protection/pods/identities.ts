@@ -61,8 +61,8 @@ export function learnIdentities(
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
     // A stopped safekeeper loses its stored pod name or claim only if a running safekeeper has just taken that name or claim over. If both
-    // safekeepers already had the same pod name or claim before, both keep it. That name or claim alone is then not enough for `identify`
-    // to derive an id.
+    // safekeepers were already stored with the same pod name or claim, both keep it. `identify` then cannot derive an id from that name or
+    // claim alone.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -98,9 +98,9 @@ function bytesOf(value: object): number {
 }
 
 /**
- * A person can write a safekeeper's id into an annotation of its pod. The next pod will lack that annotation, so this function copies the
- * pod's name and claim into the safekeeper's entry in the status. Nobody knows what is on the pod's disk, so the safekeeper is assumed to
- * have had timelines.
+ * A person can write a safekeeper's id into an annotation of its pod. The next pod will lack that annotation. So this function copies the
+ * pod's name and claim into the safekeeper's entry in the status, where they serve to identify the next pod. Nobody knows what is on the
+ * pod's disk, so the safekeeper is assumed to have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;

@@ -22,8 +22,8 @@ export function workloadType(kind: string): ResourceType<Workload> {
 }
 
 /**
- * Whether the pod that `slot` names, such as `pod/sk-2`, is created only when `pod` is ready. That is so if it has a higher ordinal in the
- * same `OrderedReady` StatefulSet.
+ * Whether another pod is created only when `pod` is ready. `slot` names the other pod, as in `pod/sk-2`. True if both pods are in the same
+ * `OrderedReady` StatefulSet, and the other pod has the higher ordinal.
  */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
@@ -39,7 +39,10 @@ export function holdsBackAnother(pod: Pod, pods: readonly Pod[], workload: Workl
   return later.length < (ordinals?.start ?? 0) + replicas - ordinalOf(pod) - 1;
 }
 
-/** The name of a pod that is not ready, and for which an `OrderedReady` StatefulSet would wait before it creates `pod` again. */
+/**
+ * The name of a pod that has a lower ordinal than `pod` and is not ready. An `OrderedReady` StatefulSet would wait for that pod before
+ * creating `pod` again.
+ */
 export function awaitedBefore(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): string | undefined {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return undefined;
   const earlier = pods.filter(

@@ -106,7 +106,8 @@ export async function register(
 
 /**
  * Sets the owner of the webhook's configuration, unless another program has already set an owner. Kubernetes deletes an object only when
- * all its owners are gone. So if we added a second owner, deleting the other program's owner would no longer delete the configuration.
+ * all its owners are gone. So if the operator added a second owner, the other program could no longer remove the configuration by deleting
+ * the first owner.
  */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;

@@ -21,7 +21,7 @@ export interface Advice {
   readonly command?: string;
 }
 
-/** Commands that help an object, with their cost. Its message has other advice. */
+/** The commands that would help a timeline or cluster, and what each gives up. The object's status message may have further advice. */
 export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context: ViewContext): Advice[] {
   const note = (action: Action) => ({ command: commandFor(object, action, context) });
   const isCluster = object.kind === CLUSTER_NAMES.kind;
@@ -70,12 +70,12 @@ export function isRescuable(timeline: SafekeeperTimeline): boolean {
   return isDecidable(timeline.status?.rescue) && !isPaused(timeline);
 }
 
-/** By itself, or by its cluster. */
+/** Whether the timeline is paused, either directly or because its cluster is. */
 export function isPaused({ status }: SafekeeperTimeline): boolean {
   return findCondition(status?.conditions, 'Paused')?.status === 'True';
 }
 
-/** Pauses, and safekeepers that are away, have their own advice. */
+/** What keeps a rescue from beginning or going on. Pauses and absent safekeepers are left out, because they have their own advice. */
 export function obstacleToRescue({ status }: SafekeeperTimeline, context: ViewContext) {
   const { phase, problem, refusal, absent = [] } = status?.rescue ?? {};
   const isAway = (id: number) => status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state !== 'Corrupt';
@@ -97,7 +97,7 @@ function rescueNotes(entry: RescueEntry | undefined, nowMs: number): Advice[] {
   return [heading, ...parts].map((text) => ({ text }));
 }
 
-/** A command line that reaches the object. */
+/** The command line that carries out `action` on this object. */
 export function commandFor(
   object: SafekeeperTimeline | SafekeeperCluster,
   action: Action,
@@ -115,14 +115,14 @@ export function addressFor(object: SafekeeperTimeline | SafekeeperCluster, conte
   return { ...context, ...names, namespace: context.isContextNamespace ? undefined : namespace };
 }
 
-/** The command that the operator advises for a timeline. It goes to the API server that the status came from. */
+/** The command that the operator advises for a timeline, with the flags that send it to the API server from which the status was read. */
 export function advisedCommand({ status }: SafekeeperTimeline, context: ViewContext): Advice {
   return withConnection(status?.advice, context);
 }
 
 function withConnection(stored: StoredCommand | undefined, context: ViewContext): Pick<Advice, 'command'> {
   const command = readCommand(stored, context);
-  // Several calls in one line are stored only as text.
+  // A line with several commands is stored only as text, so `lineForReader` has to add the connection flags to that text.
   return command === undefined ? {} : { command: lineForReader(command, context) };
 }
 

@@ -4,7 +4,7 @@ import type { Advice } from './advice.ts';
 import type { TimelineGroup } from './groups.ts';
 
 export interface Note extends Advice {
-  /** The timelines that it is about. */
+  /** The timelines that the note is about. */
   readonly group?: TimelineGroup;
 }
 
@@ -17,8 +17,8 @@ export interface Answer {
 }
 
 /**
- * What an answer is based on. The cluster's status counts all timelines, but follows them by some seconds. The groups
- * are current, but have only the timelines that have an object and were requested.
+ * What an answer is based on. The cluster's status counts all timelines, but lags some seconds behind the timelines' own statuses. The
+ * groups are current, but contain only the timelines that have a SafekeeperTimeline and that the user has asked for.
  */
 export interface ClusterFacts {
   readonly cluster: SafekeeperCluster;
@@ -29,7 +29,7 @@ export function answer(style: Style, verdict: string, ...texts: readonly string[
   return { style, verdict, notes: texts.filter((text) => text !== '').map((text) => ({ text })) };
 }
 
-/** Safekeepers that should respond and do not. A replaced one is gone for good. */
+/** Safekeepers that should respond and do not. A safekeeper that `spec.replace` replaces is gone for good, and so is left out. */
 export function unreachableIds({ spec, status }: SafekeeperCluster): number[] {
   const isGone = (id: number) => spec.replace?.some(({ safekeeper }) => safekeeper === id) === true;
   return (status?.safekeepers ?? [])
@@ -39,7 +39,10 @@ export function unreachableIds({ spec, status }: SafekeeperCluster): number[] {
     .map(({ id }) => id);
 }
 
-/** Safekeepers that do not run yet, because `restore` does. It does in every planned restart. */
+/**
+ * Safekeepers that have not started yet, because `restore` is still running in their pods. Planned restarts are left out, because `restore`
+ * runs in each of those too.
+ */
 export function waitingIds({ status }: SafekeeperCluster): number[] {
   return (status?.safekeepers ?? [])
     .filter(({ waiting, restarting }) => waiting === true && restarting !== true)

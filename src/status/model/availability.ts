@@ -6,7 +6,7 @@ import { type Answer, answer, type ClusterFacts, unreachableIds } from './answer
 import { sizeOf } from './groups.ts';
 import { nameSafekeepers } from './words.ts';
 
-/** Can the databases commit? The operator sees safekeepers, not computes, so a no is only probable. */
+/** Can the databases commit? The operator sees only safekeepers, not computes, so it can usually say only "probably not". */
 // oxlint-disable-next-line complexity
 export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
   const { timelines, conditions } = cluster.status ?? {};
@@ -24,7 +24,7 @@ export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
     return answer('red', stopped < total ? 'Not all' : 'Probably not', who, cause);
   }
   if (isUnavailable(cluster)) return answer('red', 'Probably not', cause);
-  if (isQuorumLost) return answer('red', 'In doubt', 'Timelines have lost their quorum.', cause);
+  if (isQuorumLost) return answer('red', 'Perhaps not', 'Some timelines have lost their quorum.', cause);
   if (timelines === undefined) return answer('dim', 'Unknown', 'The timelines have not been read.');
   const available = findCondition(conditions, 'Available');
   const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
@@ -62,7 +62,7 @@ export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   const faulty = troubled.filter(
     ({ reason }) => !['TimelineDeleted', 'TimelineNotFound', 'Retired'].includes(reason ?? ''),
   );
-  // Timelines may have lost replicas since the operator decided.
+  // `maintenance` takes account of only the timelines that the cluster's status counts as degraded. More may have lost replicas since.
   const considered = maintenance === undefined ? 0 : (timelines?.degraded ?? 0);
   if (isUnavailable(cluster) || sizeOf(faulty) > considered) {
     return answer('yellow', 'Not now', 'Some timelines lack replicas.');

@@ -29,11 +29,11 @@ import { absentIds, lateRestoreIds, startingIds } from './new-pods.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';
 
-// Reads from the statuses what is wrong with a cluster. Order and steps are left to the table in domain/next-steps.
+// Reads from the statuses what is wrong with a cluster. The table in domain/next-steps orders these causes, and has the steps for each.
 
 type Found = Cause<TimelineGroup>;
 
-/** Groups that get a step of their own. */
+/** The highest number of timeline groups that get a step of their own. */
 const GROUPS_MAX = 3;
 const ASKS_FOR_RESCUE = ['QuorumLost', 'AllReplicasLost'];
 
@@ -82,7 +82,7 @@ function isBeingRescued({ example, reason }: TimelineGroup): boolean {
   return phase !== 'Planned' && isUnderWay({ phase }) && !ASKS_FOR_RESCUE.includes(reason);
 }
 
-/** Without a plan, and while a survivor is copied, the timeline's own advice says what is in the way. */
+/** What is in the way of the group's rescue. If there is no plan, or a survivor is being copied, the timeline's own advice says that. */
 function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
   const { phase, problem, absent = [] } = group.example.status?.rescue ?? {};
   const lacksMember = [...group.replicas].some(([id, { state }]) => state === 'Unreachable' && !absent.includes(id));
@@ -100,7 +100,10 @@ function aboutGroup(about: TimelineGroup, context: ViewContext) {
   return { about, alternative: way === undefined ? undefined : { ...way, text: `For ${who}: ${way.text}` } };
 }
 
-/** Plans that give up a member or delete replicas. A member that is starting is worth the wait. */
+/**
+ * Rescue plans that need a person's consent, because they give up a member or delete replicas. If the member is about to come back, nobody
+ * is asked to give it up (`isDiskExpected`).
+ */
 function consents({ cluster, groups }: ClusterFacts, { nowMs }: ViewContext): Found[] {
   const { safekeepers, protection } = cluster.status ?? {};
   const reachable = safekeepers?.flatMap((each) => (each.reachable ? each.id : [])) ?? [];
@@ -143,7 +146,8 @@ function clusterProblems({ cluster, groups }: ClusterFacts, context: ViewContext
       missing.names.length === 0 ? { kind: 'AllDisksEmpty' } : { kind: 'TimelinesMissing', count: missing.count },
     ];
   const stalled = findCondition(conditions, 'Stalled');
-  // A rescue passes the brake.
+  // Leave out a problem that a group already reports. Also leave out the storm brake if there is a rescue to report, because the brake does
+  // not stop a rescue.
   const isCovered = (group: TimelineGroup) =>
     group.reason === stalled?.reason ||
     (stalled?.reason === 'StormBrake' && (needsRescue(group) || group.reason === 'Rescuing'));
@@ -191,7 +195,7 @@ function causeOf(
   const [obstacle] = reason === 'Rescuing' ? obstacleToRescue(example, context) : [];
   if (obstacle !== undefined)
     return { kind, ...obstacle, text: `${reason} of ${who}: ${obstacle.text}`, ...aboutGroup(about, context) };
-  // To delete an object or to name its members is right only in the cases that its message names.
+  // Do not quote advice to delete the object or to name its members. Either is right only in the cases that the timeline's message names.
   const advice = ['DeleteObject', 'NameMembers'].includes(example.status?.remedy ?? '')
     ? undefined
     : example.status?.advice;
@@ -208,7 +212,7 @@ function causeOf(
 /** The first step of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
 function runbookOf(reason: string, address: Address): string {
   const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
-  const plain = writeProse(todo ?? 'Read its message.', address);
+  const plain = writeProse(todo ?? 'Read the status message.', address);
   return `${plain} ${seeRunbook(reason)}`;
 }
 
@@ -219,7 +223,7 @@ function seeRunbook(reason: string): string {
 /** Recoveries and replacements that wait for something which a person has set, or has to set. */
 function waits(facts: ClusterFacts, context: ViewContext): Found[] {
   const { cluster, groups } = facts;
-  // With fencing Never a wait for the compute may not end.
+  // With `recovery.fencing: Never`, a recovery may wait for ever for the compute to disconnect.
   const unfenced = groups.filter(
     ({ reason, example }) => reason === 'WaitingForCompute' && example.status?.advice !== undefined,
   );
@@ -242,7 +246,10 @@ function waits(facts: ClusterFacts, context: ViewContext): Found[] {
   ];
 }
 
-/** The advice for a timeline stands in its object. */
+/**
+ * Whether timelines need advice that cannot be shown. Advice is stored in a timeline's SafekeeperTimeline, and with `inventory.timelines:
+ * None` the operator creates no such objects.
+ */
 function lacksObjects({ cluster, groups }: ClusterFacts): boolean {
   const unshown = (cluster.status?.timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson));
   const isWaitUnshown = waitsForFence(cluster) && !groups.some(({ reason }) => reason === 'WaitingForCompute');
@@ -253,7 +260,7 @@ function waitsForFence({ spec, status }: SafekeeperCluster): boolean {
   return status?.state === 'WaitingForCompute' && spec.recovery?.fencing === 'Never';
 }
 
-/** The operator reports a problem of its installation as a condition that is named like its reason. */
+/** Missing protection, and problems of the operator's installation. Each such problem is a condition whose type equals its reason. */
 function notices({ cluster }: ClusterFacts): Found[] {
   return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }) =>
     type === 'Protected'
@@ -266,7 +273,7 @@ function notices({ cluster }: ClusterFacts): Found[] {
   );
 }
 
-/** A forced recovery that is running needs nobody, although its quorum is lost. */
+/** Whether the timelines wait for a person. A lost quorum needs nobody while a forced recovery or a rescue is making progress. */
 export function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean {
   const isStalled = findCondition(example.status?.conditions, 'Stalled')?.status === 'True';
   const isRescued = findCondition(example.status?.conditions, 'Reconciling')?.reason === 'Rescuing';

@@ -28,7 +28,7 @@ import { answerLoss } from './loss.ts';
 import { answerTodo } from './todo.ts';
 import { answerWork } from './work.ts';
 
-/** The first four concern this incident, and the others the next one. */
+/** The first four questions are about the current incident. The others ask whether the cluster is ready for the next one. */
 export const QUESTIONS = ['commits', 'loss', 'work', 'todo', 'maintenance', 'protection', 'pageservers'] as const;
 export type Question = (typeof QUESTIONS)[number];
 
@@ -41,7 +41,7 @@ export interface ClusterView {
   readonly message: string;
   readonly answers: Readonly<Record<Question, Answer>>;
   readonly safekeepers: readonly SafekeeperView[];
-  /** Each timeline once, also those without an object. */
+  /** The number of timelines of each severity, including those without a SafekeeperTimeline. Each timeline counts once. */
   readonly shares: SeverityCounts;
   /** The same in words; undefined before the operator has counted. */
   readonly counts: string | undefined;
@@ -92,13 +92,19 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
   };
 }
 
-/** The status's message is that of Ready, followed by the steps for nodes that are down. The answers have those. */
+/**
+ * While nodes are down, the status message is the message of the condition Ready, followed by the steps for those nodes. This removes the
+ * steps, because the answers show them.
+ */
 function withoutOutages(message: string, { status }: SafekeeperCluster): string {
   const ready = findCondition(status?.conditions, 'Ready')?.message ?? '';
   return status?.protection?.outages !== undefined && ready !== '' && message.startsWith(ready) ? ready : message;
 }
 
-/** After a lost quorum the message ends with the same steps as "To do", for those who read only the resource. */
+/**
+ * After a lost quorum, the status message ends with the steps to take, for people who read only the resource. This removes the steps,
+ * because "To do" shows them.
+ */
 function withoutSteps(message: string, { notes: [first] }: Answer): string {
   const at = first?.text === undefined ? -1 : message.indexOf(` ${first.text}`);
   return at < 0 ? message : message.slice(0, at);
@@ -160,7 +166,10 @@ function describeShares(shares: SeverityCounts): string {
   return `${countOf(total, 'timeline')} known${total === 0 ? '' : `: ${describeCounts(shares)}`}`;
 }
 
-/** The operator's counts less those of the groups. The counts overlap, so each timeline goes to its worst state. */
+/**
+ * Counts the timelines that are in no group, by subtracting the groups from the counts in the cluster's status. Those counts overlap, so
+ * each timeline is counted only under its worst state.
+ */
 function ungroupedOf({ cluster, groups: all }: ClusterFacts): UngroupedTimelines[] {
   const counts: (Counts & { readonly unavailable?: number | undefined }) | undefined = cluster.status?.timelines;
   if (counts === undefined) return [];

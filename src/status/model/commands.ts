@@ -2,9 +2,10 @@ import { shellWord } from '../../base/text.ts';
 import { describePart, type Invocation, lineOf, type Reader } from '../../domain/advice.ts';
 import type { StoredFinding } from '../../api/protection.ts';
 
-// Whoever stores a sentence does not know how its reader reaches the API server.
+// Adds the reader's `--context` and `--kubeconfig` to the commands in stored texts. The operator cannot add them when it stores a text,
+// because it does not know how the reader reaches the API server.
 
-/** Any two neighbours, so that a stray backtick in a quoted error hides no command. */
+/** Matches the text between any two consecutive backticks, without pairing them. So a stray backtick in a quoted error hides no command. */
 const BETWEEN_BACKTICKS = /(?<=`)[^`]+(?=`)/g;
 /** A word as `shellWord` writes it. */
 const WORD = /(?:[\w./:@%+=,-]|'[^']*'|\\')+/g;
@@ -17,13 +18,13 @@ export function connectionArguments(flags: { readonly kubeconfig?: string; reado
   return argument('--kubeconfig', flags.kubeconfig) + argument('--context', flags.context);
 }
 
-/** Earlier releases have stored only the text. */
+/** The fix of a finding, with its commands written for the reader. Earlier releases have stored only the text, without `fixParts`. */
 export function readFix({ fix, fixParts }: StoredFinding, reader: Reader): string {
   return fixParts?.map((part) => describePart(part, reader)).join('') ?? forReader(fix, reader);
 }
 
 /**
- * For what is only text, such as conditions and errors. Parses the commands in backticks, and writes them for the reader. What
+ * Adds the reader's connection flags to the commands in backticks in a plain text, such as a condition's message or an error. Text that
  * `commandOf` cannot have written stays as it is.
  */
 export function forReader(text: string, reader: Reader): string {
@@ -39,7 +40,7 @@ export function lineForReader(line: string, reader: Reader): string {
   });
 }
 
-/** Undefined for another program than kubectl, and for a call that names its connection. */
+/** Undefined if the program is not kubectl, or if the call already has `--context` or `--kubeconfig`. */
 function parseCall(call: string): Invocation | undefined {
   const [program, ...words] = (call.match(WORD) ?? []).map((word) => word.replaceAll(/'([^']*)'|\\(')/g, '$1$2'));
   const end = words.indexOf('--');

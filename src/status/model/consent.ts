@@ -11,8 +11,8 @@ export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly num
   const isCorrupt = (id: number) =>
     status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state === 'Corrupt';
   const remedy = ids.every(isCorrupt)
-    ? 'That replica cannot be loaded. Unless you can repair its files, declare its safekeeper gone.'
-    : 'Bring that disk back. Or make sure that its safekeeper never starts again on that disk, and declare the safekeeper gone.';
+    ? 'The replica there cannot be loaded. Unless you can repair its files, declare its safekeeper gone.'
+    : 'Bring each missing disk back. If a disk cannot come back, make sure that its safekeeper never starts again on that disk, and declare the safekeeper gone.';
   return `More WAL may be on ${nameSafekeepers(ids)}. ${remedy}`;
 }
 

@@ -18,7 +18,10 @@ export interface TimelineGroup {
   unavailableCount: number;
   /** The first by name, which stands for the others. */
   example: SafekeeperTimeline;
-  /** By safekeeper id. Healthy replicas may be on any safekeeper, so their counts differ. */
+  /**
+   * The state and number of the group's replicas, by safekeeper id. The numbers can differ, because the group's timelines may have their
+   * healthy replicas on different safekeepers.
+   */
   readonly replicas: Map<number, { readonly state: ReplicaEntry['state']; count: number }>;
   /** Start of the oldest loss; infinite without one. */
   lostSinceMs: number;
@@ -33,7 +36,7 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
   if (severity === 'Redundant') return start;
   const { spec, status } = timeline;
   const { refusal, command } = status?.rescue ?? {};
-  // Only the example's obstacle is shown.
+  // A group shows only what blocks the rescue of its example timeline, so timelines with different refusals need separate groups.
   const obstacle = refusal ?? (command === undefined ? undefined : 'Obstacle');
   return [
     start,
@@ -44,7 +47,7 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
     obstacle,
     hasTwoHistories(timeline.status?.baseline) ? 'TwoHistories' : undefined,
     status?.alternative === undefined ? undefined : 'Alternative',
-    // Of repairs that wait for each other only some have a way out.
+    // When repairs wait for each other, only some of the timelines get advice on how to end the wait. Keep those in a separate group.
     reasonOf(timeline) === 'ReplicaHollow' ? status?.advice?.text : undefined,
   ]
     .join(' ')
@@ -69,7 +72,7 @@ export function sizeOf(groups: readonly TimelineGroup[]): number {
   return groups.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Folds any number of timelines, and keeps one object of each group. */
+/** Sorts any number of timelines into groups, and keeps only one object of each group in memory. */
 export class TimelineGroups {
   private readonly groups = new Map<string, TimelineGroup>();
 

@@ -4,12 +4,16 @@ import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { sizeOf } from './groups.ts';
 import { isUnavailable } from './severity.ts';
 
-/** Are acknowledged commits lost? A lost replica is no lost commit while a quorum of the others is left. */
+/** Are acknowledged commits lost? Losing a replica loses no commit as long as the remaining replicas form a quorum. */
 export function answerLoss({ cluster, groups }: ClusterFacts): Answer {
   const { conditions, missing, safekeepers = [] } = cluster.status ?? {};
   const quorum = findCondition(conditions, 'QuorumIntact');
   if (missing !== undefined)
-    return answer('red', 'Perhaps', `No safekeeper has ${countOf(missing.count, 'timeline')} any more.`);
+    return answer(
+      'red',
+      'Perhaps',
+      `${countOf(missing.count, 'timeline has', 'timelines have')} disappeared from all safekeepers.`,
+    );
   const lost = sizeOf(groups.filter(({ severity }) => severity === 'QuorumLost'));
   if (lost > 0 || quorum?.status === 'False') {
     const who = lost === 0 ? 'some timelines' : countOf(lost, 'timeline');

@@ -4,7 +4,7 @@ import type { SafekeeperCluster } from '../../api/resources.ts';
 import { unreachableIds, waitingIds } from './answer.ts';
 import { isUnavailable } from './severity.ts';
 
-/** After this time a pod that has not started is an incident, as after a planned restart. */
+/** A new pod that has not started after this time counts as an incident. A planned restart has the same limit. */
 const START_MS = 120_000;
 /** While commits have stopped, `restore` gets only this long to show progress. */
 const URGENT_START_MS = 30_000;

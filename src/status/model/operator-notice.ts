@@ -61,5 +61,5 @@ export function asKnown(cluster: SafekeeperCluster, notices: readonly OperatorNo
   const isStale = notices.some((notice) => notice.kind === 'Absent' && notice.clusters.includes(keyOf(cluster)));
   if (!isStale || status === undefined) return cluster;
   const conditions = (status.conditions ?? []).filter(({ type }) => type === 'Paused');
-  return { ...cluster, status: { ...status, conditions, message: `Last seen: ${status.message ?? 'nothing'}` } };
+  return { ...cluster, status: { ...status, conditions, message: `Last known status: ${status.message ?? 'none'}` } };
 }

@@ -5,7 +5,7 @@ import { keyOf } from '../../kube/object.ts';
 import { isGivenUp, type SeverityCounts } from './severity.ts';
 import { totalOf, WorstOf } from './worst.ts';
 
-/** Content of one picture. */
+/** What one status output or page shows. */
 export interface Overview {
   /** The shown clusters, the worst first. */
   readonly clusters: readonly SafekeeperCluster[];
@@ -13,7 +13,7 @@ export interface Overview {
   readonly clusterCounts: SeverityCounts;
   readonly timelines: readonly SafekeeperTimeline[];
   readonly timelineCounts: SeverityCounts;
-  /** All timelines, including those that are not shown, with equal ones folded; the worst first. */
+  /** All timelines, including those that are not shown, in groups with the same state and faults; the worst first. */
   readonly groups: readonly TimelineGroup[];
   /** Why the statuses may be outdated. */
   readonly notices?: readonly OperatorNotice[];
@@ -40,8 +40,8 @@ export function overviewOf(clusters: WorstOf<SafekeeperCluster>, timelines: Wors
 }
 
 /**
- * Whether every cluster and timeline is redundant, also those that are not shown, and an operator is running. A timeline that was
- * given up is left to its cluster, if that is shown.
+ * Whether an operator is running, and every cluster and timeline is redundant, including those that are not shown. A deleted or retired
+ * timeline is ignored if its cluster is shown, because the cluster's status says whether that timeline still counts.
  */
 export function isAllRedundant({ clusters, clusterCounts, groups, notices = [] }: Overview): boolean {
   const keys = new Set<string>(clusters.map(keyOf));

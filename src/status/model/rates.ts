@@ -39,7 +39,7 @@ interface Sample {
 }
 
 const WINDOW_MS = 30_000;
-/** The operator writes every 5 s, so this is more than the window holds. */
+/** The operator writes the progress every 5 s, so `WINDOW_MS` normally holds fewer samples than this. */
 const SAMPLES_MAX = 16;
 
 /** Rates of running recoveries over the last half minute. */
@@ -60,7 +60,7 @@ export class RateTracker {
     if (first === undefined || last === undefined || last.atMs - first.atMs < 1_000) {
       return averageRate(recovery, nowMs);
     }
-    // The rate of a stalled recovery falls with time.
+    // If the next sample is overdue, count the extra time too, so that the rate of a stalled recovery falls.
     const untilMs = Math.max(last.atMs, nowMs - SAMPLE_INTERVAL_MS);
     return ((last.bytes - first.bytes) / (untilMs - first.atMs)) * 1_000;
   }
@@ -71,7 +71,7 @@ export class RateTracker {
   }
 }
 
-/** Time without a new sample that is normal. */
+/** A gap of up to this length between two samples is normal. */
 const SAMPLE_INTERVAL_MS = 6_000;
 
 /** Progress of a recovery as a bar. */
@@ -103,7 +103,7 @@ export function summarizeProgress(recovery: RecoveryEntry, bytesPerSecond: numbe
   return [percent, rate(progress)].filter((part) => part !== '').join(', ');
 }
 
-/** Only agents report the progress of a pull. */
+/** How much was copied, or else how long the copy has run. Only agents report the progress of a pull; Neon's safekeepers do not. */
 function amount({ bytesDone, bytesExpected }: Progress, startedAt: string, nowMs: number): string {
   const expected = bytesExpected === undefined ? '' : ` of ${formatBytes(bytesExpected)}`;
   if (bytesDone !== undefined) return `${formatBytes(bytesDone)}${expected}`;

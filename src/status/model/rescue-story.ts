@@ -53,12 +53,12 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
     walLostBytes > 0
       ? `; without ${formatBytes(walLostBytes)} of committed WAL${whenLost(entry, nowMs)}`
       : isPlan && seen !== '' && hasForgotten(entry)
-        ? `; the replicas were last read at ${seen}`
+        ? `; the operator last read the replicas at ${seen}`
         : '';
   const branches =
     lostBranches.length === 0
       ? ''
-      : `; cuts off ${countOf(lostBranches.length, 'branch', 'branches')}: ${lostBranches.slice(0, 3).join(', ')}`;
+      : `; loses the branch point of ${countOf(lostBranches.length, 'branch', 'branches')}: ${lostBranches.slice(0, 3).join(', ')}`;
   const unused =
     entry.unusedRemoteLsn === undefined
       ? ''
@@ -127,10 +127,10 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   const { remoteLsn, walLostBytes, walReplacedBytes, foreignTerm, lostBranches, times } = entry;
   const others =
     readsRemoteWal(entry) && remoteLsn === undefined ? 'remote storage or a running compute' : 'a running compute';
-  const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
+  const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has that WAL`;
   const remoteEndLsn = endOfRemoteCommits(entry);
   const texts = [
-    walLostBytes > 0 && `the committed WAL that is listed for the timeline${unless}`,
+    walLostBytes > 0 && `the committed WAL whose size is shown with the timeline's LSN${unless}`,
     remoteEndLsn !== undefined &&
       `the commits from ${entry.lsn} to ${formatLsn(remoteEndLsn)} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
     lostBranches !== undefined && 'the listed branches, which begin in lost WAL',
@@ -150,7 +150,10 @@ function endOfRemoteCommits({ phase, lsn, committedLsn, remoteLsn = '0/0' }: Res
   return phase === 'Planned' && endLsn > (parseLsn(lsn) ?? INVALID_LSN) ? endLsn : undefined;
 }
 
-/** The pageserver reads the replica first, which may end in WAL that a later compute has replaced. */
+/**
+ * Whether the plan uses WAL from remote storage after the WAL of its source replica. That remote WAL may not fit: the pageserver reads the
+ * replica first, and the replica may end in WAL that a later compute has replaced.
+ */
 function hasRemoteWalAfterSource(entry: RescueEntry): boolean {
   const { phase, source, lsn, remoteLsn = '0/0' } = entry;
   const isAhead = (parseLsn(remoteLsn) ?? INVALID_LSN) > (parseLsn(lsn) ?? INVALID_LSN);
@@ -189,7 +192,7 @@ function whatIsUnknown(entry: RescueEntry) {
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: their terms and LSNs are consistent, but no commit could be compared",
     mayBeJoined(entry) &&
-      "whether the pageserver has mixed two histories: the commits that a compute has replaced, followed by that compute's WAL; the database would then be corrupt: check that as docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver describes",
+      'whether the pageserver has mixed two histories, by reading first the lost commits and then the WAL of the compute that overwrote them: the database would then be corrupt; to check, see docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver',
     entry.refusesUnseenCompute === true &&
       'whether a compute has started on the outdated replicas without the operator noticing: such a compute cannot continue, and its commits are lost',
     absent.length > 0 && `what WAL ${nameSafekeepers(absent)} may have`,
@@ -199,8 +202,9 @@ function whatIsUnknown(entry: RescueEntry) {
 }
 
 /**
- * Only the `restore` of a pod that the rescue restarts takes a replica back from quarantine, and only if it fits the commits that the
- * operator knows. The operator may know none, for example because somebody has deleted the SafekeeperTimeline after the loss.
+ * Says what is unknown about replicas in quarantine. Such a replica is used only if the rescue restarts its pod, and `restore` finds that
+ * the replica fits the commits that the operator knows. The operator may know no commit, for example because somebody has deleted the
+ * SafekeeperTimeline after the loss.
  */
 function whatQuarantineMayHave({
   restarts = [],
@@ -211,14 +215,14 @@ function whatQuarantineMayHave({
   if (restarts.length === 0)
     return (
       walLostBytes > 0 &&
-      'whether restore, if it has ever run on these disks, has moved replicas with some of the lost WAL to quarantine/: the rescue leaves those replicas unused'
+      'whether some of the lost WAL is in replicas that an earlier run of restore has moved to quarantine/ on the safekeepers: the rescue leaves those replicas unused'
     );
   const except =
     foreignTerm === undefined
       ? ''
-      : `, except replicas that end in term ${foreignTerm}, because the compute that has started on outdated replicas may have written them; those stay in quarantine`;
+      : `, except replicas that end in term ${foreignTerm}; those stay in quarantine, because their WAL may come from the compute that has started on outdated replicas`;
   if (walLostBytes > 0)
-    return `how much of the lost WAL is in old replicas in quarantine/: the rescue uses that WAL when it restarts the pods${except}`;
+    return `how much of the lost WAL is in old replicas in quarantine/: when the rescue restarts the pods, it uses those replicas${except}`;
   return (
     parseLsn(committedLsn) === INVALID_LSN &&
     'whether old replicas in quarantine/ have later commits: the rescue leaves those replicas unused, because the operator knows no commit to compare them with'
@@ -233,14 +237,14 @@ function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTer
     // Copying the survivor raises a fence, which makes that compute hold an election with whichever replicas are left.
     foreignTerm !== undefined &&
       survivor !== undefined &&
-      'stop that compute before the rescue, despite the advice to keep computes running; it is the one that has started since the loss',
+      'stop that compute before the rescue, although other computes should keep running; you can recognize it by its start time, which is after the loss',
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     restarts.length > 0 &&
       absent.length > 0 &&
       `during each restart, commits also pause on other timelines that are already without ${nameSafekeepers(absent)}`,
     deletes.length > 0 &&
-      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; a compute that starts on them meanwhile loses its commits`,
+      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; if a compute starts on those replicas before they are deleted, its commits are lost`,
     pageserverLsn !== undefined &&
       "to force an upload, the tenant's checkpoint_timeout is changed temporarily; if necessary, the tenant is attached to its pageserver again",
   ];

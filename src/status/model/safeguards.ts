@@ -24,7 +24,7 @@ export function answerProtection(cluster: SafekeeperCluster, context: ViewContex
   return condition.status === 'False' ? answer('yellow', 'No', first) : answer('dim', 'Unknown', first);
 }
 
-/** Which pageservers would a rescue use? The operator reports only a problem that outlasts a restart. */
+/** Which pageservers would a rescue use? The operator reports a pageserver's problem only if it lasts longer than a restart would. */
 export function answerPageservers({ spec, status }: SafekeeperCluster): Answer {
   if (spec.pageservers === undefined)
     return answer('yellow', 'Not named', 'A rescue needs spec.pageservers when all replicas are lost.');

@@ -34,7 +34,10 @@ export function wants({ targets }: Scope, kind: TargetKind): boolean {
   return targets.kinds.length === 0 || targets.kinds.includes(kind);
 }
 
-/** Selectors are for timelines. Clusters are those of the selected timelines, unless clusters were requested. */
+/**
+ * Whether the shown clusters are those of the selected timelines. That is so if there is a selector, and the user has named no kind of
+ * object. The selector then applies only to timelines.
+ */
 export function clustersFollow(scope: Scope): boolean {
   return hasSelector(scope) && scope.targets.kinds.length === 0;
 }
@@ -51,7 +54,10 @@ export function selectionOf(scope: Scope, kind: TargetKind): Selection {
   };
 }
 
-/** A watch has only one selector; {@link includesTimeline} applies the rest. */
+/**
+ * The selection for a watch of timelines. It leaves out the label requirements that a timeline's spec can decide, so that the one watch
+ * also gets objects without those labels. {@link includesTimeline} applies those requirements.
+ */
 export function watchedTimelines(scope: Scope): Selection {
   const { labelSelector, ...selection } = selectionOf(scope, 'timeline');
   const { rest } = selectorOf(scope);

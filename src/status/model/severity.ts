@@ -8,8 +8,9 @@ import type { Style } from '../../terminal/line.ts';
 import type { Glyphs } from '../../terminal/glyphs.ts';
 
 /**
- * How much attention an object needs, the worst first: acknowledged commits may be lost, commits have stopped, a
- * person is needed, redundancy is missing, it is missing as planned, it was not read yet, it was given up, all is well.
+ * How much attention an object needs, the worst first. `QuorumLost`: acknowledged commits may be lost. `Unavailable`: commits have stopped.
+ * `NeedsYou`: a person has to act. `AtRisk`: redundancy is missing. `Restarting`: redundancy is missing because of a planned restart.
+ * `Unseen`: the object was not read yet. `Retired`: the timeline was given up. `Redundant`: all is well.
  */
 export const SEVERITIES = [
   'QuorumLost',
@@ -26,7 +27,7 @@ export type Severity = (typeof SEVERITIES)[number];
 // oxlint-disable-next-line complexity
 export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Severity {
   let worst: Severity = 'Unseen';
-  // In one pass, because a picture checks up to 100,000 timelines.
+  // Read the conditions in one pass, because each redraw checks up to 100,000 timelines.
   for (const { type, status: value } of object.status?.conditions ?? []) {
     if (type === 'QuorumIntact' && value === 'False') return 'QuorumLost';
     if (type === 'Stalled' && value === 'True') worst = 'NeedsYou';
@@ -35,7 +36,7 @@ export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Seve
   }
   if (worst === 'Redundant') return worst;
   if (isUnavailable(object) || doCommitsWait(object)) return 'Unavailable';
-  // A cluster is only Stalled when all its troubled timelines are.
+  // A cluster has the condition Stalled only if all its troubled timelines are stalled. But one blocked timeline already needs a person.
   const isBlocked = object.kind === 'SafekeeperCluster' && (object.status?.timelines?.blocked ?? 0) > 0;
   if (worst !== 'AtRisk') return worst;
   if (isRetired(object)) return 'Retired';
@@ -47,7 +48,10 @@ export function doCommitsWait({ status }: SafekeeperTimeline | SafekeeperCluster
   return findCondition(status?.conditions, 'Available')?.reason === 'CommitsWaiting';
 }
 
-/** Whether no majority is reachable. Earlier operators write no such condition: then only plain cases count. */
+/**
+ * Whether no majority is reachable. Earlier releases write no condition Available. The answer then comes from counting the reachable
+ * safekeepers or the present replicas.
+ */
 export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): boolean {
   const available = findCondition(object.status?.conditions, 'Available');
   if (available !== undefined) return available.status === 'False' && available.reason !== 'CommitsWaiting';
@@ -66,7 +70,7 @@ export function isRetired({ status }: SafekeeperTimeline | SafekeeperCluster): b
   return findCondition(status?.conditions, 'Ready')?.reason === 'Retired';
 }
 
-/** Whether the timeline was deleted or retired. Its cluster knows whether it still counts. */
+/** Whether the timeline was deleted or retired. The cluster's status says whether such a timeline still counts as a problem. */
 export function isGivenUp(timeline: SafekeeperTimeline): boolean {
   return ['TimelineDeleted', 'Retired'].includes(findCondition(timeline.status?.conditions, 'Ready')?.reason ?? '');
 }
@@ -140,7 +144,7 @@ const COUNT_WORDS: Readonly<Record<Severity, string>> = {
   Redundant: 'redundant',
 };
 
-/** `1 without a quorum, 3 at risk, 96 redundant`: only existing ones, the worst first. */
+/** `1 without a quorum, 3 at risk, 96 redundant`: the worst first, without counts of zero. */
 export function describeCounts(counts: SeverityCounts): string {
   return SEVERITIES.filter((severity) => counts[severity] > 0)
     .map((severity) => `${formatCount(counts[severity])} ${COUNT_WORDS[severity]}`)

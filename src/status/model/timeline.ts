@@ -16,7 +16,7 @@ export function describeState(timeline: SafekeeperTimeline): string {
   return `${reasonOf(timeline)}${doCommitsWait(timeline) ? ', commits wait' : ''}${isPaused ? ', paused' : ''}`;
 }
 
-/** Its safekeepers have changed, and no compute was seen with the new ones. */
+/** Whether the timeline has moved to other safekeepers, and no compute has been seen with the new list of safekeepers yet. */
 export function needsNewList({ status }: SafekeeperTimeline): boolean {
   return status?.replacement?.hasMoved === true && !status.replacement.computeHasList;
 }
@@ -25,7 +25,7 @@ export function newListOf(timeline: SafekeeperTimeline): string | undefined {
   return needsNewList(timeline) ? `neon.safekeepers = '${timeline.status?.replacement?.neonSafekeepers}'` : undefined;
 }
 
-/** What there is to say about a timeline. A pause of its cluster is said with the cluster. */
+/** The messages to show for a timeline. A pause of the whole cluster is shown with the cluster, and here only in the detailed view. */
 export function messagesOf(timeline: SafekeeperTimeline, { isDetailed, nowMs }: ViewContext): string[] {
   const { message = unseenMessage(timeline, nowMs), conditions, replacement } = timeline.status ?? {};
   const paused = findCondition(conditions, 'Paused');
@@ -33,14 +33,14 @@ export function messagesOf(timeline: SafekeeperTimeline, { isDetailed, nowMs }: 
   return [
     severityOf(timeline) === 'Redundant' ? '' : message,
     paused?.status === 'True' && (showsAll || isPausedItself(timeline, nowMs)) ? paused.message : '',
-    showsAll && needsNewList(timeline) ? `Its compute needs ${newListOf(timeline)}` : '',
+    showsAll && needsNewList(timeline) ? `This timeline's compute needs the setting ${newListOf(timeline)}` : '',
     showsAll && replacement?.problem !== undefined
       ? `The storage controller has not changed this timeline's safekeepers: ${replacement.problem}`
       : '',
   ].filter((text) => text !== '');
 }
 
-/** Short phrases, none of which should be broken. */
+/** Facts about a replica, as short phrases. A line should not break within a phrase. */
 export function replicaFacts(position: ReplicaPosition, isDetailed: boolean, { glyphs, nowMs }: ViewContext): string[] {
   const { entry, flushLsn, lagBytes } = position;
   const lostFor = ageOf(entry.lostSince, nowMs);
@@ -68,6 +68,12 @@ export function describeHistory(entry: HistoryEntry, nowMs: number): string {
   const { recipient, donor, duration, fencing, forced, outcome, startedAt, message } = entry;
   const age = ageOf(startedAt, nowMs);
   const when = age === undefined ? '' : `, ${age} ago`;
-  const how = `${forced ? 'forced, ' : ''}fenced ${fencing === 'ByTerms' ? 'by terms' : 'by waiting'}`;
-  return `${outcome} safekeeper ${recipient} from safekeeper ${donor} in ${duration}${when}, ${how}${message === undefined ? '' : `: ${message}`}`;
+  const how = [forced ? ' (forced)' : '', fencing === 'ByGrace' ? ' (without a fence)' : ''].join('');
+  const replica = `safekeeper ${recipient} from safekeeper ${donor}`;
+  const what = {
+    Recovered: `Recovered ${replica} in`,
+    Failed: `Failed to recover ${replica} after`,
+    Cancelled: `Cancelled the recovery of ${replica} after`,
+  }[outcome];
+  return `${what} ${duration}${when}${how}${message === undefined ? '' : `: ${message}`}`;
 }

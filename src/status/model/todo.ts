@@ -9,13 +9,14 @@ import { absentIds, startingIds } from './new-pods.ts';
 import { isGivenUp, isUnavailable, severityOf } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 
-/** What should I do? It only lays out the answer of the table in domain/next-steps. */
+/** What should I do? The table in domain/next-steps chooses the steps, and this function only lays them out. */
 export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const { cluster, groups } = facts;
   const { causes, isBlocked } = causesOf(facts, context);
   const has = (kind: CauseKind) => causes.some((cause) => cause.kind === kind);
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
-  // Commits go on by themselves when `restore` has refilled the disks, or its log says what it waits for.
+  // Stopped commits need no person while all missing safekeepers are starting: commits go on when `restore` has refilled the disks. If
+  // `restore` takes too long, a separate step points to its log.
   const expected = [...waitingIds(cluster), ...startingIds(cluster, context.nowMs)];
   const isHealing = expected.length > 0 && absentIds(cluster, context.nowMs).length === 0 && !has('NodeDown');
   const isTidying =

@@ -10,7 +10,9 @@ export interface ReplicaPosition {
   readonly lagBytes: bigint | undefined;
 }
 
-/** Replicas in these states have no WAL that counts. For a hollow one the status keeps the earlier position. */
+/**
+ * Replicas in these states have no WAL that counts. The status still has a position for a hollow replica, but it is from before the loss.
+ */
 const WITHOUT_WAL: ReadonlySet<ReplicaEntry['state']> = new Set(['Lost', 'Hollow', 'Deleted', 'Corrupt']);
 
 /** The replicas by safekeeper id, each compared with the one whose WAL ends last. */
@@ -30,8 +32,8 @@ const FIRST_CELL_BYTES = 1_024;
 const LAG_MAX_BYTES = 2 ** 40;
 
 /**
- * Number of full cells. The scale is logarithmic and shows the lag: all cells are full for a level replica, any lag
- * empties one, and 1 TiB leaves one. A replica without WAL has none.
+ * Number of full cells in a replica's bar, which shows the lag on a logarithmic scale. Without lag all cells are full. Any lag empties at
+ * least one cell, and a lag of 1 TiB leaves one full. A replica without WAL has no full cell.
  */
 export function fullCells(lagBytes: bigint | undefined, cells: number): number {
   if (lagBytes === undefined) return 0;

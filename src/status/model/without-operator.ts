@@ -26,7 +26,7 @@ export function answersWithoutOperator(cluster: SafekeeperCluster, context: View
 }
 
 function causeOf({ metadata, spec, status }: SafekeeperCluster): Cause {
-  // Releases up to 0.3.0 do not store the name.
+  // Releases up to 0.3.0 do not store the webhook's name, so assume the usual one.
   const usual = spec.protection?.injectRestore === true ? `${MANAGED_BY}-webhook` : undefined;
   const retry = { key: annotations.retry, value: metadata.resourceVersion ?? 'now' };
   return { kind: 'NoOperator', webhook: status?.protection?.injection?.webhook ?? usual, retry };

@@ -14,7 +14,7 @@ import type { ViewContext } from './view-context.ts';
 import { type Answer, answer, type ClusterFacts, unreachableIds, waitingIds } from './answer.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
 
-/** Losses of one disk are noticed within this time. */
+/** The operator notices all lost replicas of one disk within this time, so waits that end this close together are shown with one end. */
 const SAME_END_MS = 2_000;
 
 const WAITS_FOR: Readonly<Record<string, string>> = {
@@ -70,7 +70,10 @@ function answerRecoveries(facts: ClusterFacts, context: ViewContext): Answer {
   return answer('yellow', 'Waiting', wait, ...moves);
 }
 
-/** In a mass loss the cluster counts timelines as recovering whose objects still name a grace period that is over. */
+/**
+ * Shows timelines as queued if their grace period is over. When many replicas are lost at once, the cluster's status already counts such
+ * timelines as recovering, while their own objects still say `GracePeriod`.
+ */
 function withBacklogQueued(facts: ClusterFacts, nowMs: number): ClusterFacts {
   const isQueued = (group: TimelineGroup) =>
     group.reason === 'GracePeriod' &&
@@ -79,7 +82,10 @@ function withBacklogQueued(facts: ClusterFacts, nowMs: number): ClusterFacts {
   return { ...facts, groups: facts.groups.map((group) => (isQueued(group) ? { ...group, reason: 'Queued' } : group)) };
 }
 
-/** To the operator, a safekeeper whose disk `restore` refills is unreachable, and its timelines wait for it. */
+/**
+ * The progress of a refill by `restore`. The timelines' statuses do not show it: to the operator, a safekeeper whose disk is being refilled
+ * is just unreachable.
+ */
 function describeRefill({ cluster }: ClusterFacts, nowMs: number): string[] {
   const { healing, safekeepers = [] } = cluster.status ?? {};
   const ids = healing?.by === 'Restore' ? safekeepers.flatMap(({ id, waiting }) => (waiting === true ? id : [])) : [];
@@ -120,7 +126,10 @@ function describeEnd(subject: string, leftMs: number | undefined, nowMs: number)
     : `${subject} in about ${describeTime(rounded(leftMs), nowMs)}.`;
 }
 
-/** The status is written when a timeline is restored, so its own rate would not fall while copies hang. */
+/**
+ * Computes the rate anew, up to now. The rate in the status is updated only when a timeline is restored, so it would not fall while copies
+ * hang.
+ */
 function paceOf(healing: Healing | undefined, count: number, nowMs: number) {
   const elapsedMs = nowMs - Date.parse(healing?.startedAt ?? '');
   if (healing?.timelinesPerHour === undefined || !(elapsedMs > 0)) return undefined;
@@ -132,7 +141,7 @@ function paceOf(healing: Healing | undefined, count: number, nowMs: number) {
   };
 }
 
-/** Only agents report the progress of a copy. */
+/** The time that the slowest running copy still needs. Undefined unless all copies report their progress, which only agents do. */
 function longestCopyMs(running: readonly TimelineGroup[], { rateOf }: ViewContext): number | undefined {
   const times = running
     .flatMap(({ recoveries }) => recoveries)
@@ -174,7 +183,7 @@ function earliest(timesMs: readonly number[]): number {
   return timesMs.reduce((first, ms) => (ms < first ? ms : first), Number.POSITIVE_INFINITY);
 }
 
-/** An estimate of minutes has no seconds. */
+/** Rounds an estimate of two minutes or more to whole minutes. */
 function rounded(durationMs: number): number {
   return durationMs < 120_000 ? durationMs : Math.round(durationMs / 60_000) * 60_000;
 }

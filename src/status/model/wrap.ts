@@ -25,7 +25,10 @@ export function wrapAfter(lead: string, text: string, style: Style, context: Vie
   return withLead([plain(lead)], [...lines, ...wrapWords(open, ' ', Math.max(1, room))], style);
 }
 
-/** A pasted first line must not run alone, without the namespace and context that follow. */
+/**
+ * Breaks a command into lines that end in a backslash. Without the backslash, a shell would run the first pasted line alone, without the
+ * namespace and context that follow.
+ */
 function continued(command: string, width: number): string[] {
   const room = Math.max(1, width - CONTINUES.length);
   const lines: string[] = [];
@@ -43,7 +46,10 @@ function continued(command: string, width: number): string[] {
   return [...lines, line];
 }
 
-/** A shell joins these to one word again. Within quotes it would keep the line break, so each piece closes its own. */
+/**
+ * Splits a long word into pieces, which a shell joins again if each line ends in a backslash. Within quotes the shell would keep the line
+ * break, so each piece closes its quotes, and the next piece opens them again.
+ */
 function piecesOf(word: string, width: number): string[] {
   const pieces: string[] = [];
   let [piece, quote] = ['', ''];
@@ -61,7 +67,7 @@ function piecesOf(word: string, width: number): string[] {
   return [...pieces, piece];
 }
 
-/** The same for a shell command, which can be copied as a whole, even if it has several lines. */
+/** Like {@link wrapAfter}, for a shell command. The command can be copied as a whole, even if it has several lines. */
 export function wrapCommand(
   lead: string,
   command: string,
@@ -71,7 +77,7 @@ export function wrapCommand(
   return withLead([plain(lead)], continued(printable(command), width - widthOf(lead)), style);
 }
 
-/** The same for facts separated by `gap`, which are only broken when a line has no room for them. */
+/** Like {@link wrapAfter}, for facts separated by `gap`. A line breaks within a fact only if that fact is longer than a line. */
 export function factsAfter(
   lead: Line,
   facts: readonly string[],
@@ -84,7 +90,7 @@ export function factsAfter(
 
 function withLead(lead: Line, lines: readonly string[], style: Style): Line[] {
   const indent = [plain(' '.repeat(lineWidth(lead)))];
-  // Spaces would part the pieces of a long argument.
+  // Do not indent a line that continues a long argument, because the spaces would split that argument.
   const leadOf = (index: number) => (/[^ ]\\$/.test(lines[index - 1] ?? '') ? [] : indent);
   return lines.map((line, index) => [...(index === 0 ? lead : leadOf(index)), span(line, style)]);
 }

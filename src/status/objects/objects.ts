@@ -50,8 +50,8 @@ export async function getOrNothing<T extends KubeObject>(
 }
 
 /**
- * Yields all selected objects, with one page in memory at a time. When a list expires on the server it starts again:
- * `onRestart` is called, and earlier objects are void.
+ * Yields all selected objects, with one page in memory at a time. If the list expires on the server, the listing starts again. `onRestart`
+ * is then called, and the caller has to discard the objects that it has got so far.
  */
 export async function* listObjects<T extends KubeObject>(
   client: KubeClient,
@@ -122,7 +122,7 @@ export function explained(error: unknown): unknown {
   return error;
 }
 
-/** The path itself is unknown. Such a response names no object, and may not be JSON. */
+/** Whether the API server does not know the kind of resource at all. Such a response names no object, and may not be JSON. */
 function isUnknownKind(error: unknown): boolean {
   return (
     error instanceof KubeApiError &&

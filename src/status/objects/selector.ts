@@ -3,7 +3,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { KubeClient, Selection } from '../../kube/kube-client.ts';
 import { listObjects } from './objects.ts';
 
-/** Labels of the inventory, with the matching field in the spec of any timeline. */
+/** The labels that the operator puts on the timelines that it creates, each with the spec field that has the same value. */
 const VALUES: ReadonlyMap<string, (spec: SafekeeperTimeline['spec']) => string> = new Map([
   [labels.cluster, ({ clusterRef }) => clusterRef.name],
   [labels.tenant, ({ tenantId }) => tenantId],
@@ -22,7 +22,10 @@ export interface SplitSelector {
   readonly matches: (timeline: SafekeeperTimeline) => boolean;
 }
 
-/** Objects written by people lack the inventory's labels, but have the same spec. */
+/**
+ * Splits off the requirements on the operator's own labels, and checks them against the spec instead. Timelines that people have created
+ * lack those labels, but have the same spec fields.
+ */
 export function splitSelector(selector: string): SplitSelector {
   const rest: string[] = [];
   const tests = new Map<string, (spec: SafekeeperTimeline['spec']) => boolean>();
@@ -63,7 +66,8 @@ export async function* listTimelines(
   for await (const timeline of listObjects<SafekeeperTimeline>(client, TIMELINE_RESOURCE, selection, signal, restart)) {
     if (isVoid) yield* unlabelled;
     isVoid = false;
-    // For the API server an object without the label has another value.
+    // The API server lets an object without the label match `!=` and `notin`. Skip such objects: `listUnlabelled` has judged them by their
+    // spec.
     const isLabelled = keys.length === 0 || keys.some((key) => timeline.metadata.labels?.[key] !== undefined);
     if (isLabelled) yield timeline;
   }

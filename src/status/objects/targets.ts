@@ -43,7 +43,7 @@ export function parseTargets(args: readonly string[]): Targets {
   return { kinds: [], named: args.map(parseTarget) };
 }
 
-/** The same for commands that need names. */
+/** Like {@link parseTargets}, for commands that need names. */
 export function parseNamed(args: readonly string[]): readonly Target[] {
   if (args.length === 0) throw badUsage('names are missing: give NAME…, or select by labels with -l');
   const { named } = parseTargets(args);

@@ -8,7 +8,7 @@ import type { ViewContext } from '../model/view-context.ts';
 import { bar, groupLink, html, type Html, link, mark, phrases } from './parts.ts';
 
 const ROWS_MAX = 30;
-/** More columns than these may have to be scrolled, so those with faults come first. */
+/** With more columns than this, the reader may have to scroll, so the safekeepers with faults come first. */
 const COLUMNS_IN_SIGHT = 5;
 
 type Grid = Pick<ClusterView, 'safekeepers' | 'groups' | 'ungrouped'>;
@@ -50,7 +50,7 @@ function groupRow(group: TimelineGroup, columns: readonly SafekeeperView[], cont
   const { example, severity, count } = group;
   const isHealthy = severity === 'Redundant';
   const state = `${isHealthy ? 'Redundant' : describeState(example)}${needsNewList(example) ? ', compute needs its new list' : ''}`;
-  // Messages name donors and proposals, which differ within a group.
+  // The timelines of a group can have different messages, for example with different donors. So link to the one whose message is shown.
   const whose =
     count === 1
       ? undefined

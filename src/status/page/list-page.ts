@@ -7,7 +7,7 @@ import type { Entry, PageData } from './page-data.ts';
 
 const PAGE_SIZE = 100;
 
-/** The timelines of a `group`, or all, with `q` in their name or ids: the worst first, one `page` of them. */
+/** Lists timelines, the worst first. The query's `group` selects one group, `q` searches names and ids, and `page` is the page number. */
 export function listPage({ overview, index, nowMs }: PageData, query: URLSearchParams): string {
   const [chosen, q] = [query.get('group'), (query.get('q') ?? '').trim().toLowerCase()];
   const found = overview.groups

@@ -23,7 +23,7 @@ const HEADINGS: Readonly<Record<Question, string>> = {
   todo: 'What should I do?',
 };
 
-/** They concern the next incident, so they stand below the answers about this one. */
+/** These questions are about readiness for the next incident, so they are shown below the answers about the current one. */
 const SAFEGUARDS: readonly Question[] = ['maintenance', 'protection', 'pageservers'];
 
 /** The first page: for the worst clusters, or the `chosen` one, the answers and the grid. */
@@ -85,7 +85,7 @@ function answerCard(question: Question, { style, verdict, notes }: Answer): Html
   return html`<article class="${question} ${style}"><h3>${HEADINGS[question]}</h3><strong>${verdict}</strong>${notes.map(note)}</article>`;
 }
 
-/** All timelines as one bar. A single one in trouble is visible among 10,000. */
+/** All timelines as one bar, divided by severity. Widths are rounded up, so that one troubled timeline is visible among 10,000. */
 function shareBar({ shares }: ClusterView): Html | undefined {
   let end = 0;
   const parts = SEVERITIES.map((severity) => {

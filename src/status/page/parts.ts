@@ -50,7 +50,7 @@ export interface Frame {
   /** When the objects were read. */
   readonly nowMs: number;
   readonly notices?: readonly OperatorNotice[] | undefined;
-  /** A reload would clear what is being typed. */
+  /** A page with a form does not reload by itself, because that would clear what is being typed. */
   readonly hasForm?: boolean;
 }
 
@@ -89,7 +89,7 @@ export function groupLink({ key, count, example }: TimelineGroup): string {
   return link(count === 1 ? { timeline: keyOf(example) } : { group: key });
 }
 
-/** A shape as well as a colour. */
+/** The symbol of a severity. Severities differ in shape as well as in colour. */
 export function mark(severity: Severity): Html {
   return html`<b class="mark ${severityStyle(severity)}" aria-hidden="true">${severityMark(severity, UNICODE_GLYPHS)}</b>`;
 }
@@ -99,7 +99,7 @@ export function note({ text, command, group }: Note): Html {
   return html`<p>${text}${more}${command === undefined ? undefined : html` <code>${phrases(command.split(' '))}</code>`}</p>`;
 }
 
-/** A line breaks between them, and within one only if that is longer than the line. */
+/** Lets a line break between the phrases. A line breaks within a phrase only if that phrase is longer than the line. */
 export function phrases(texts: readonly string[]): Html[] {
   return texts.map((text, index) => html`${index === 0 ? '' : ' '}<span class="phrase">${text}</span>`);
 }

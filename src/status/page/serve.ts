@@ -24,10 +24,10 @@ import { timelinePage } from './timeline-page.ts';
 const CLUSTERS_MAX = 1_000;
 /** Time for which one read serves all pages, so that many readers do not burden the API server. */
 const FRESH_MS = 5_000;
-/** Single timelines that are read in that time. */
+/** The highest number of timelines whose details are read within `FRESH_MS`. */
 const DETAILS_MAX = 20;
 const READ_TIMEOUT_MS = 30_000;
-/** Of one namespace. A page does not wait long for them. */
+/** The highest number of events that are kept for one namespace. Their timeout is short, so that a page does not wait long for them. */
 const EVENTS_MAX = 500;
 const EVENTS_TIMEOUT_MS = 3_000;
 
@@ -66,10 +66,11 @@ async function route(reader: Reader, query: URLSearchParams): Promise<Page> {
   const problem = (status: number, text: string) => page(status, problemPage(text, nowMs));
   if (query.has('q') || query.has('group')) return page(200, listPage(data, query));
   if (query.has('timeline')) {
-    // Only what was listed, which keeps readers within the operator's namespace.
+    // Show only timelines that are in the index, so that a visitor cannot read objects outside the namespace that the operator watches.
     const entry = index.get(query.get('timeline') ?? '');
     const timeline = entry === undefined ? undefined : await reader.timeline(entry.key);
-    if (timeline === 'TooMany') return problem(429, 'Too many timelines were opened at once. This page tries again.');
+    if (timeline === 'TooMany')
+      return problem(429, 'Too many timelines were opened at once. This page reloads by itself in a few seconds.');
     if (timeline === undefined) return problem(404, 'There is no such SafekeeperTimeline.');
     const isAbout = (of: Involved) => of.kind === timeline.kind && of.name === timeline.metadata.name;
     const events = about(await reader.events(timeline.metadata.namespace), isAbout);
@@ -97,12 +98,13 @@ function about(events: ShownEvents, isAbout: (of: Involved) => boolean): ShownEv
 function belongsTo(cluster: SafekeeperCluster, of: Involved, index: TimelineIndex): boolean {
   const { name } = cluster.metadata;
   if (of.kind === cluster.kind) return of.name === name;
-  // The inventory removes the object of a healed timeline. It had named it after the cluster.
+  // An event can outlive its timeline's object, which the operator removes after the timeline has healed. The event then belongs to the
+  // cluster whose name begins the object's name.
   const entry = index.get(objectKey(of));
   return entry === undefined ? of.name.startsWith(`${name}-`) : entry.cluster === keyOf(cluster);
 }
 
-/** Shares its reads, failed ones too, and keeps nothing while nobody looks. */
+/** Reads from the API server for all pages. Requests within `FRESH_MS` share one result, even a failure. After that nothing is kept. */
 class Reader {
   private readonly client: KubeClient;
   private readonly clock: Clock;
@@ -158,7 +160,7 @@ class Reader {
       return timeline;
     };
     const scope = { namespace: this.namespace, targets: { kinds: [], named: [] } };
-    // Reading may take two attempts with seconds between them, so the page shows the last result.
+    // The check whether an operator runs may need two reads, seconds apart. So do not wait for it, and show the previous check's result.
     void this.watch.check().catch(() => undefined);
     const overview = await readOverview(
       this.client,

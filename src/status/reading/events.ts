@@ -6,7 +6,7 @@ import { listObjects } from '../objects/objects.ts';
 export interface LastEvents {
   /** The latest first. */
   readonly events: readonly KubeEvent[];
-  /** Also those that were left out. */
+  /** The number of all events, including those that were left out. */
   readonly total: number;
 }
 
@@ -26,7 +26,8 @@ export async function readLastEvents(
   };
   for await (const event of listObjects(client, EVENTS, selection, signal, () => ([events, total] = [[], 0]))) {
     total++;
-    // The list is sorted by name, which holds the time: within one second the later event comes first.
+    // The API server lists events by name, and a name contains the event's time. Inserting each event at the front therefore puts the later
+    // of two events first, even if their timestamps have the same second.
     if (events.unshift(event) >= 2 * countMax) events = latest();
   }
   return { events: latest(), total };

@@ -141,7 +141,7 @@ export class LiveStore implements AsyncDisposable {
     this.broken = { sinceMs, message: describeError(error) };
   }
 
-  /** The server selects a single name. Several names, and the timelines of a cluster, are selected here. */
+  /** The API server can filter by a single name. Several names, and the timelines of a named cluster, are filtered in this process. */
   private selection(kind: TargetKind): Selection {
     const selection = kind === 'cluster' ? selectionOf(this.scope, kind) : watchedTimelines(this.scope);
     const [target, another] = this.scope.targets.named;

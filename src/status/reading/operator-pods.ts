@@ -7,7 +7,9 @@ import type { BuiltIn, KubeObject, ResourceType } from '../../kube/object.ts';
 import type { OperatorNotice } from '../model/operator-notice.ts';
 
 const NAME_LABEL = 'app.kubernetes.io/name';
-/** The name depends on the Helm release, and earlier versions have no component. */
+/**
+ * Two selectors find the operator's pods. The label `name` depends on the Helm release, and earlier versions lack the label `component`.
+ */
 const SELECTORS = ['app.kubernetes.io/component=safekeeper-operator', `${NAME_LABEL}=safekeeper-operator`];
 const DEFAULT_NAMESPACE = 'safekeeper-operator';
 
@@ -21,7 +23,7 @@ const DEPLOYMENTS: ResourceType<Deployment> = {
   namespaced: true,
 };
 
-/** A notice for each installation of the operator of which no pod runs, as far as the user may list them. */
+/** A notice for each installation of the operator whose pods all fail to start. Objects that the user may not list are skipped. */
 export async function findStartProblems(client: KubeClient, signal: AbortSignal): Promise<OperatorNotice[]> {
   const [pods, deployments] = await Promise.all([listOwn(client, PODS, signal), listOwn(client, DEPLOYMENTS, signal)]);
   const notices = new Map<string, OperatorNotice>();
@@ -31,7 +33,7 @@ export async function findStartProblems(client: KubeClient, signal: AbortSignal)
     notices.set(installationOf(object), { kind: 'NotStarting', namespace, problem });
   };
   for (const pod of pods) note(pod, podTrouble(pod)?.problem);
-  // A quota or an admission policy refuses the pods, so there are none.
+  // If a quota or an admission policy refuses the pods, no pod exists, and only the Deployment shows the problem.
   for (const each of deployments)
     note(each, each.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')?.message);
   for (const pod of pods.filter(isRunning)) notices.delete(installationOf(pod));

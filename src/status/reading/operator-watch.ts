@@ -11,7 +11,10 @@ import { isAbsent, type OperatorNotice } from '../model/operator-notice.ts';
 import { findStartProblems } from './operator-pods.ts';
 
 const INTERVAL_MS = 10_000;
-/** Part of a lease's duration: long enough for a renewal, and for another operator to take over. */
+/**
+ * The wait before the second read, as a fraction of the lease's duration. That is long enough for a renewal, or for another operator to
+ * take over.
+ */
 const SECOND_LOOK_AFTER = 1 / 3;
 /** Usually all clusters share one lease. */
 const LEASES_AT_ONCE = 8;
@@ -20,8 +23,8 @@ const LEASES_AT_ONCE = 8;
 type Finding = OperatorNotice | 'Renewed' | 'Unsure';
 
 /**
- * Finds out whether an operator is running for the clusters of a namespace, or for all: it renews the lease that their
- * statuses name. Clocks may differ, so a lease that seems abandoned is read twice before that is reported.
+ * Finds out whether an operator is running for the clusters of one namespace, or of all. A running operator keeps renewing the Lease that
+ * the clusters' statuses name. Clocks may differ, so a Lease that seems abandoned is read twice before that is reported.
  */
 export class OperatorWatch implements AsyncDisposable {
   private readonly client: KubeClient;

@@ -40,7 +40,7 @@ export async function readOverview(
 ): Promise<FoundOverview> {
   const { found, missing } = await lookUp(client, scope, options.commands, signal);
   if (found.length === 0 && missing.length > 0) throw oneOrAll(missing);
-  // For timelines alone nothing else has to be read; those of a cluster have to be listed.
+  // If all names are those of timelines, nothing else has to be read. If a name is a cluster's, that cluster's timelines have to be listed.
   const isKnown = found.length > 0 && found.every(({ kind }) => kind === 'timeline');
   return {
     ...(isKnown ? overviewOfTimelines(found, options) : await readListed(client, scope, options, signal)),

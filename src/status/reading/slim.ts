@@ -11,8 +11,8 @@ export function shownPart(scope: Scope, timeline: SafekeeperTimeline): Safekeepe
 }
 
 /**
- * Reduces a timeline to a tenth of its size, because there may be 100,000 of them: a redundant one to little more than
- * its name, others to what is shown. Functions that judge it or show it in one line give the same result.
+ * Reduces a timeline to a tenth of its size, because there may be 100,000 of them. A redundant timeline keeps little more than its name,
+ * and any other keeps what is shown. The reduced timeline has the same severity and the same one-line form as the whole one.
  */
 export function slimTimeline(timeline: SafekeeperTimeline): SafekeeperTimeline {
   const { apiVersion, kind, spec, status } = timeline;

@@ -46,8 +46,8 @@ async function optional(title: string, read: () => Promise<readonly Section[]>):
   try {
     return await read();
   } catch (error) {
-    const why = isApiError(error, 'Forbidden') ? 'you may not read them' : describeError(error);
-    return [{ title, about: `nothing: ${why}`, text: '' }];
+    const why = isApiError(error, 'Forbidden') ? 'you have no permission to read this part' : describeError(error);
+    return [{ title, about: `not available: ${why}`, text: '' }];
   }
 }
 

@@ -9,20 +9,20 @@ import { objectKey } from '../../kube/object.ts';
 import { getOrNothing, listObjects } from '../objects/objects.ts';
 import type { Section } from './format.ts';
 
-/** In all installations. Names and labels of the pods are the user's choice. */
+/** Every installation uses this container name, whereas the user chooses the names and labels of the pods. */
 const CONTAINER = 'operator';
 const IMAGE = 'safekeeper-operator';
 
 interface LogSource {
   readonly pod: Pod;
   readonly container: ContainerStatus | undefined;
-  /** The log of the container before its last restart, which may end with the reason. */
+  /** Whether this is the log from before the container's last restart. Its end may show why the container stopped. */
   readonly isPrevious: boolean;
 }
 
 /**
- * Reads the logs of all pods of the operators that manage these clusters, the leading ones first. Without such an
- * operator it reads those of any operator, because that may be the problem. An unreadable log is named in its section.
+ * Reads the logs of all pods of the operators that manage these clusters, the leaders first. If no cluster names an operator's Lease, it
+ * reads the logs of any operator, which may show why the clusters are not managed. An unreadable log is named in its section.
  */
 export async function readOperatorLogs(
   client: KubeClient,

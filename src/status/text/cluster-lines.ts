@@ -22,7 +22,10 @@ const LABELS: Readonly<Record<Question, string>> = {
 };
 const LABEL_WIDTH = LABELS.maintenance.length + 1;
 
-/** A cluster in full, with only the verdicts of its responses, and in one sentence: the longest form first. */
+/**
+ * Four forms of a cluster, the longest first: in full; with only the verdicts of the answers; the same without the safekeepers; and only
+ * the name and message.
+ */
 export function clusterForms(view: ClusterView, context: ViewContext): Line[][] {
   const { key, severity, message, answers, counts } = view;
   const mark = span(`${severityMark(severity, context.glyphs)} `, severityStyle(severity));
@@ -51,7 +54,7 @@ function safekeeperLines(safekeepers: readonly SafekeeperView[], context: ViewCo
   const widest = (field: keyof SafekeeperView) => Math.max(0, ...safekeepers.map((each) => String(each[field]).length));
   const [idWidth, countWidth] = [widest('id'), widest('timelines')];
   const free = context.width - INDENT.length - 'id '.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
-  // People act on pod and node, so the URL gives way to them.
+  // If there is no room for both, show pod and node instead of the URL, because people act on pods and nodes.
   const placeWidth = widest('place');
   const hasBoth = placeWidth > 0 && placeWidth + GAP.length + widest('url') <= free;
   const addressOf = ({ place, url }: SafekeeperView) =>

@@ -12,7 +12,7 @@ export function formatObjects(objects: readonly KubeObject[], format: ObjectForm
   return formatAny({ apiVersion: 'v1', items, kind: 'List', metadata: { resourceVersion: '' } }, format);
 }
 
-/** The same piece by piece, for lists that are too large for the memory. */
+/** Like {@link formatObjects}, but piece by piece, for lists that do not fit in memory. */
 export async function* streamObjects(
   objects: AsyncIterable<SafekeeperCluster | SafekeeperTimeline>,
   format: ObjectFormat,

@@ -13,20 +13,19 @@ import { leftOut, totalOf } from '../model/worst.ts';
 import { wrapAfter } from '../model/wrap.ts';
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
-/** Lines that clusters always get in a picture, at least for a state or a count. */
+/** Lines that clusters always get on a screen of limited height, so that at least a state or a count is shown. */
 const CLUSTER_ROOM_MIN = 3;
-/** Lines between the parts of a picture. */
+/** Empty lines between the clusters, the summary and the timelines. */
 const EMPTY_LINES = 2;
 /** Lines that count what is not shown, on a terminal of usual width. */
 const COUNT_LINES = 1;
-/** Groups of equal timelines that are listed, and their largest share of a picture. */
+/** At most this many groups of timelines are listed, and they take at most this share of the screen's height. */
 const GROUPS_MAX = 10;
 const GROUPS_SHARE = 1 / 8;
 
 /**
- * Shows notices, then the clusters, then the timelines, the worst first. No line exceeds the context's width. In a
- * picture of `height` lines the worst objects are shown in full while there is room, others in one line, and the rest
- * is counted.
+ * Shows notices, then the clusters, then the timelines, the worst first. No line exceeds the context's width. With a limited `height`, the
+ * worst objects are shown in full while there is room, the next ones in one line each, and the rest are only counted.
  */
 export function reportLines(overview: Overview, context: ViewContext, height = UNBOUNDED): Line[] {
   const notices = (overview.notices ?? []).flatMap((notice) => noticeLines(notice, context));
@@ -67,7 +66,7 @@ function objectLines(overview: Overview, context: ViewContext, height: number): 
   return parts.flatMap((lines, index) => (index === 0 ? lines : [[], ...lines]));
 }
 
-/** Half of the room. If the worst timeline is in trouble, it gets what it needs first. */
+/** The lines for the clusters: half of the room, or less if the worst timeline is in trouble and needs more to be shown in full. */
 function clusterRoom({ timelines: [worst] }: Overview, context: ViewContext, room: number): number {
   const isTrouble = worst !== undefined && severityOf(worst) !== 'Redundant';
   const left = isTrouble ? room - timelineLines(worst, context).length - COUNT_LINES : room;

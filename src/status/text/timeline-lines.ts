@@ -61,7 +61,7 @@ export function timelineLines(timeline: SafekeeperTimeline, context: ViewContext
   ];
 }
 
-/** The same in one line, with a shortened name so that the problem is readable. */
+/** A timeline in one line. The name is shortened if necessary, so that the problem stays readable. */
 export function timelineLine(timeline: SafekeeperTimeline, context: ViewContext): Line {
   const severity = severityOf(timeline);
   const style = severityStyle(severity);

@@ -78,7 +78,7 @@ function headLines(namespace: string | undefined, store: LiveStore, context: Vie
   const where = namespace === undefined ? 'all namespaces' : `namespace ${namespace}`;
   const outage = store.outage();
   const time = formatTimestamp(context.nowMs).slice(11, 19);
-  const head: Line = [span(`${time} UTC  ${where}  Ctrl-C ends`, 'dim')];
+  const head: Line = [span(`${time} UTC  ${where}  Ctrl-C to quit`, 'dim')];
   const lines: Line[] =
     outage === undefined
       ? [head, []]

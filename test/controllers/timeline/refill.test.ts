@@ -17,7 +17,7 @@ test('a replica that a compute created again without a generation gets it behind
 
   await world.until('it has the configuration', () => generationOf(3) === generationOf(1));
   const refilled = await world.untilTimeline(1, 'refilled', ({ status }) =>
-    status?.message?.includes('its missing WAL: '),
+    status?.message?.includes('its missing WAL. '),
   );
   expect(reasonsOf(refilled)).toBe('ReplicaHollow/-/ReplicaHollow');
   await world.pass(60);

@@ -65,7 +65,9 @@ test('disks that were all taken back on purpose have another way out than lost o
   expect(message({ 1: OK, 2: OK, 3: OK })).toContain(
     '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Keep computes and pageservers running',
   );
-  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Then force-donor can accept that replica');
+  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain(
+    'Then the annotation force-donor can accept that replica',
+  );
 });
 
 test('the only whole replica is not called old, and can be copied when the unusable ones are moved away', () => {

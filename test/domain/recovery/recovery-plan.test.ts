@@ -552,7 +552,7 @@ test('an old replica that was put back counts once its object is deleted, and th
   const { plan } = planAsTold(planInput(answers, { recorded }));
   expect(plan).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost', proposal: undefined });
   expect(plan).toMatchObject({
-    message: expect.stringMatching(/The replica of safekeeper 2 was rolled back.* delete this object/),
+    message: expect.stringMatching(/A rolled-back replica is left on safekeeper 2.* delete this object/),
   });
   expect(planAsTold(planInput(answers)).plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: id(2) } });
 });

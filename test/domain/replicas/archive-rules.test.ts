@@ -65,7 +65,9 @@ describe('an archive', () => {
       { term: term(3n), lsn: lsn(0x100n) },
       { term: term(5n), lsn: lsn(0x208n) },
     ];
-    expect(refuse({ termHistory: other })).toContain('(5 from 0/208; 5 from 0/200)');
+    expect(refuse({ termHistory: other })).toContain(
+      'The archive has term 5 from 0/208, and the safekeeper has term 5 from 0/200',
+    );
     const missing = HISTORY.slice(1);
     expect(refuse({}, { termHistory: missing })).toContain('different term histories');
   });

@@ -95,7 +95,7 @@ describe('can the databases commit', () => {
   test('what is not known is no yes', () => {
     expect(ask('commits', withoutObjects(lostDisk(14)))).toMatch(/^dim Unknown/);
     expect(ask('commits', claiming({ Available: ['Unknown', 'Observing'] }))).toMatch(/^dim Unknown/);
-    expect(ask('commits', having(many(1, 'gone', quorumLostStatus())))).toMatch(/^red In doubt/);
+    expect(ask('commits', having(many(1, 'gone', quorumLostStatus())))).toMatch(/^red Perhaps not/);
     const scene = healthy(3);
     const { answers } = viewCluster(
       scene.cluster,
@@ -299,7 +299,7 @@ test('timelines are folded by their faults, wherever their healthy replicas are'
 test.each([
   ['ReplicaHollow', /: Repair [^.[`]*\. See/],
   ['RecoveryDisabled', /: Set spec\.recovery\.mode [^.[`]*\. See/],
-  ['OfANewerOperator', /: Read its message\. See/],
+  ['OfANewerOperator', /: Read the status message\. See/],
 ])('the step for %s is the first sentence of its runbook, as plain text', (reason, sentence) => {
   const status = { ...waitingStatus('Idle'), conditions: conditions({ ...PULLING, Stalled: ['True', reason] }) };
   const text = ask('todo', having(many(2, 'blocked', status)));

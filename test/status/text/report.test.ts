@@ -206,7 +206,7 @@ describe('the report', () => {
     });
     expect(lines.join('\n')).toContain('tenant 7c1f0e8ab3d94f6a91e2d05c6b74a8f3, timeline 61');
     expect(lines[4]).toMatch(/1 {2}Present {2}█{20} {2}0\/4F00028 {2}term 7 {2}committed 0\/4F00028 {2}as of 60s ago$/);
-    expect(lines.at(-1)).toBe('       Recovered safekeeper 2 from safekeeper 1 in 12s, 3h ago, fenced by terms');
+    expect(lines.at(-1)).toBe('       Recovered safekeeper 2 from safekeeper 1 in 12s, 3h ago');
   });
 
   test('reports a missing operator before everything else, and does not call anything safe then', () => {
@@ -217,7 +217,7 @@ describe('the report', () => {
       '  system/safekeeper-operator for 3m. The status may be out of date.',
       '',
       '○ cluster neon/main',
-      '  Last seen: Safe: all timelines are redundant.',
+      '  Last known status: Safe: all timelines are redundant.',
     ]);
     expect(isAllRedundant({ ...seen, notices: [absentNotice()] })).toBe(false);
     const other = { ...seen, notices: [absentNotice(['neon/a', 'neon/b'])] };
@@ -271,8 +271,8 @@ describe('the width of a terminal', () => {
       '                               30s left, attempt 12, forced',
       '    id 3  Present  ██████░░░░  0/3F00028  −16.0 MiB  term 7',
       '                               committed 0/3F00028  as of 60s ago',
-      '       Failed safekeeper 2 from safekeeper 1 in 12s, 3h ago, forced, fenced by',
-      '       terms: the donor went away while it was read, and nobody else had as',
+      '       Failed to recover safekeeper 2 from safekeeper 1 after 12s, 3h ago',
+      '       (forced): the donor went away while it was read, and nobody else had as',
       '       much WAL',
     ]);
     const narrow = report(seen, { isDetailed: () => true, width: 40 }).join('\n');

@@ -174,7 +174,7 @@ function textOf(reference: Reference | undefined, objects: ReadonlyMap<string, R
   if (text !== undefined) return text;
   throw new CredentialError(
     reference,
-    `${objectNameOf(reference)} has no key ${reference.key}. Add it or correct the reference`,
+    `${objectNameOf(reference)} has no key ${reference.key}. Add that key, or correct the reference`,
   );
 }
 
@@ -198,7 +198,7 @@ function parse(
   const token = (slot: 'token' | 'storageControllerToken' | 'pageserverToken') => {
     const given = text(slot);
     if (given === undefined) return undefined;
-    return attempt(slot, 'nothing that could be a bearer token', () => parseBearerToken(given));
+    return attempt(slot, 'no well-formed bearer token', () => parseBearerToken(given));
   };
   const [ca, cert, key] = [text('ca'), text('cert'), text('key')];
   return {

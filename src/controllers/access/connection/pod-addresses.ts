@@ -44,10 +44,11 @@ export async function listNamedPods(
 }
 
 /**
- * Resolves the host names of pods, from the API server where possible. DNS servers cache a response for up to half a minute, and for that
- * long they return the old address of a pod that was replaced. Each name is first resolved by DNS. Once DNS has returned the pod's own
- * address, the name is known to belong to that pod, and is from then on resolved to the pod's address on the API server. Other names, for
- * example of a load balancer, are always left to DNS.
+ * Resolves the host names of pods, where possible with the pod addresses that the API server reports. DNS alone is too slow: it caches a
+ * response for up to half a minute, and for that long returns the old address of a pod that was replaced.
+ *
+ * Each name is first resolved by DNS. Once DNS has returned the pod's own address, the name is known to belong to that pod. From then on
+ * the address comes from the API server. Other names, for example of a load balancer, are always left to DNS.
  */
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();

@@ -39,7 +39,7 @@ export class PodSearch {
   private readonly directory: PodDirectory;
   /** The last list of pods; undefined before the first. */
   pods: readonly SafekeeperPod[] | undefined;
-  /** Why the last search could not list the pods, if a person has to solve the problem. The search then used the previous list of pods. */
+  /** Why the last search could not list the pods. Set only for a problem that a person has to solve, such as a missing permission. */
   problem: string | undefined;
 
   constructor(settings: PodDiscovery, known: ReadonlyMap<SafekeeperId, Place | undefined>, options: PodSearchOptions) {
@@ -115,7 +115,8 @@ export async function foundBefore(
   const { observedGeneration, safekeepers = [], protection, internal } = object.status ?? {};
   if (observedGeneration === generation && safekeepers.length > 0)
     return valuesById(safekeepers, ({ url, podUid }) => ({ url, podUid }));
-  // Release 0.3.0 kept no list of safekeepers while the spec was unusable. So also take the ids that the protection controller has stored.
+  // While the spec was unusable, release 0.3.0 wrote a status without the list of safekeepers. So also take the safekeepers' ids from
+  // `status.internal.places`, where the protection controller stores them.
   const listed = lastFound(object.status);
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));

@@ -6,8 +6,8 @@ import { formatLifted } from './lifted-seals.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /**
- * The command that removes seals in a pod without restoring the replicas (it *lifts* the seals). It deletes only each seal's file and the
- * directory that is then empty, so it cannot harm a replica.
+ * The command that *lifts* seals in a pod, which means removing them without restoring the replicas. The command deletes only each seal's
+ * file, and then the timeline's directory if that is empty. So it cannot harm a replica.
  */
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
   if (sealsAt === undefined) return undefined;

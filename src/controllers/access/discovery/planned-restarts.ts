@@ -13,8 +13,9 @@ interface Planned {
 }
 
 /**
- * Tracks the last planned restart of a safekeeper. A restart is planned if the pod was evicted, or if the operator or the command `repair`
- * deleted the pod while holding the lock that lets only one pod stop at a time.
+ * Tracks the last planned restart of a safekeeper. A restart is planned in two cases:
+ * - The pod was evicted, for example by a node drain.
+ * - The operator or the command `repair` deleted the pod, and held the lock that lets only one pod stop at a time.
  */
 export class PlannedRestarts {
   private last: Planned | undefined;

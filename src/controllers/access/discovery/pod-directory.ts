@@ -64,9 +64,7 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/**
- * What the operator remembers about the latest search that found more pods than known safekeepers, so that a safekeeper's id was missing.
- */
+/** The latest search that found more pods than known safekeepers, which means that some pod's safekeeper was not identified. */
 interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never reported a safekeeper id. */
@@ -231,13 +229,13 @@ export class PodDirectory {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
-    // The pod itself has changed its address, so no old process is left at the former one.
+    // The same pod now has a new address, so no old process is left at the former address.
     if (home.podUid === pod.uid) return undefined;
     // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. With a different id, that pod
     // runs another safekeeper. With the same id, `refresh` already reports the conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // A pod that has not reported an id now has the safekeeper's old address. If the UID of the safekeeper's old pod is unknown, assume
-    // that this is the old pod, and that the previous process may still run in it.
+    // One of the cluster's pods is at the safekeeper's old address, but has not reported an id. If the UID of the safekeeper's old pod is
+    // unknown, assume that this is the old pod, and that the previous process may still run in it.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

@@ -44,7 +44,7 @@ export class PodWatch {
    * during that run, so the first run is 0. Infinity for a deleted pod.
    */
   private readonly ended = new Map<string, number>();
-  /** The pod whose annotation holds the lock that lets one pod stop at a time (the *turn*). */
+  /** The pod that carries the *turn* in an annotation. The turn is the lock that lets only one pod stop at a time. */
   private turnKeeper: Pod | undefined;
   private watching:
     | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
@@ -63,8 +63,8 @@ export class PodWatch {
   }
 
   /**
-   * Call it after each scan, with the pods that the scan has used. Returns the safekeepers whose container has
-   * restarted, or whose pod was replaced, since the scan before.
+   * Notes the pods that a scan has used. Call it after each scan. Returns the safekeepers that, since the previous scan, have got a new pod
+   * or have had their container restarted.
    */
   finishScan(discovery: Discovery | undefined, pods: readonly SafekeeperPod[]): SafekeeperId[] {
     const before = this.scanned;

@@ -48,7 +48,7 @@ export type PodList =
   | { readonly kind: 'Pods'; readonly pods: readonly SafekeeperPod[] }
   | { readonly kind: 'TooMany'; readonly message: string };
 
-/** The running pods that the selector matches, sorted by name. */
+/** The pods that the selector matches, sorted by name. Pods that have ended (phase `Succeeded` or `Failed`) are left out. */
 export async function listPods(
   client: PodLister,
   namespace: string,
@@ -59,7 +59,7 @@ export async function listPods(
   const { items, metadata } = await client.list(PODS, selection, undefined, signal);
   const running = items.filter(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
   if (running.length > bounds.safekeeperCountMax || (metadata.continue ?? '') !== '') {
-    const message = `spec.discovery.pods.selector selects more than ${bounds.safekeeperCountMax} pods: narrow it down to safekeepers`;
+    const message = `spec.discovery.pods.selector selects more than ${bounds.safekeeperCountMax} pods. Narrow the selector down to the safekeepers' pods`;
     return { kind: 'TooMany', message };
   }
   const newestFirst = [...running].sort((a, b) => (createdAt(a) < createdAt(b) ? 1 : -1));

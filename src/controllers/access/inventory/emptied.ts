@@ -43,8 +43,8 @@ export class EmptiedCluster {
     // If the storage controller has listed each safekeeper's timelines, the operator knows the ids of the missing timelines. Each of those
     // timelines then reports its own loss, so `count` need not include them.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // End the alarm only when as many timelines are back as were missing. A few timelines prove nothing, because computes may have created
-    // them again, empty.
+    // Unless the timelines' ids are known, end the alarm only when as many timelines are back as were missing. The return of a few
+    // timelines proves nothing, because computes may have created them again, empty.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

@@ -84,7 +84,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** The safekeepers that responded at another safekeeper's address, each with that address. */
+  /** For each safekeeper id that was reported at another safekeeper's address, that address. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -101,7 +101,7 @@ export async function scanCluster(
     if (dispute !== undefined) return conflict(dispute);
     const elsewhere = idsAtWrongAddress.get(view.id);
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
-    return conflict({ problem: `${elsewhere} responds with id ${view.id} too, besides ${view.url}` });
+    return conflict({ problem: `${view.url} and ${elsewhere} both respond with id ${view.id}` });
   });
   const dated = distinct.map((view) => {
     const earlier = before.views.get(view.id);
@@ -139,7 +139,8 @@ async function scanSafekeeper(
       // Check the id at `peerUrl` too. If `peerUrl` led to another safekeeper, a pull from that address would copy the wrong replica.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
-    if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} responds with id ${peer.id}`);
+    if (peer !== undefined && peer.id !== id)
+      return conflict(`safekeeper ${id} responds at ${url}, but its peerUrl ${peerUrl} responds with id ${peer.id}`);
     return { ...earlier, state: { kind: 'Reachable' }, timelines, process, lastSeenMs: context.clock.wallTimeMs() };
   } catch (error) {
     const problem = describeError(error);
@@ -211,7 +212,10 @@ export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
 /** How soon a safekeeper that has just become unreachable is scanned again. The delay is short, because it is probably restarting. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
-/** How often an unreachable safekeeper is scanned. Timelines may be waiting for the safekeeper, and only a scan notices that it is back. */
+/**
+ * How often a safekeeper is scanned if it has been unreachable for longer than `RETURN_EXPECTED_MS`, and requests to it time out. Timelines
+ * may be waiting for the safekeeper, and only a scan notices that it is back.
+ */
 const UNREACHABLE_RECHECK_MS = 10_000;
 
 /** The delay in ms before an extra scan that checks whether unreachable safekeepers are back. Infinite if no extra scan is needed. */

@@ -34,9 +34,7 @@ export interface PageserverReading {
 
 interface Known extends PageserverPosition {
   readonly movedAtMs: number;
-  /**
-   * Monotonic time of the first reading that found the pageserver at this position although the replicas had more WAL.
-   */
+  /** Monotonic time since when the pageserver has stayed at this position although the replicas had more WAL for it to read. */
   readonly behindSinceMs: number | undefined;
   /**
    * Whether the pageserver is known to have the same WAL history as the replicas.
@@ -52,7 +50,7 @@ interface Known extends PageserverPosition {
 interface TenantReading {
   /** Monotonic time at which the reading began. */
   readonly readAtMs: number;
-  /** The timelines of the last reading that succeeded. */
+  /** The tenant's timelines, from the last request to the pageservers that succeeded. */
   readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
   readonly family: Family | undefined;
   readonly problem: string | undefined;
@@ -114,7 +112,7 @@ export class Positions {
   get lastingProblem(): string | undefined {
     const [first, ...others] = [...this.missing].filter(([, sinceMs]) => this.lookedAtMs - sinceMs >= LASTING_MS);
     if (first === undefined) return this.options.directory.lastingProblem;
-    const more = others.length === 0 ? '' : ` and ${others.length} more`;
+    const more = others.length === 0 ? '' : ` (other missing tenants: ${others.length})`;
     return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
   }
 
@@ -205,10 +203,11 @@ export class Positions {
   }
 
   /**
-   * Schedules a new read of the pageservers' positions in all tenants. Call it when a safekeeper may have just started. The safekeeper's
-   * disk may have been rolled back to a snapshot while the safekeeper was stopped. Comparing the replicas with the pageservers' positions
-   * can reveal such a rollback. Also call it when a majority of safekeepers may have stopped. If they return without their disks, a compute
-   * can overwrite the last commits at once, so the operator has to know beforehand how far those commits went.
+   * Schedules a new read of the pageservers' positions in all tenants. Call it in two cases:
+   * - A safekeeper may have just started. Its disk may have been rolled back to a snapshot while it was stopped, and comparing its replicas
+   *   with the pageservers' positions can reveal that.
+   * - A majority of the safekeepers may have stopped. If they return with empty disks, a compute can overwrite the last commits at once. So
+   *   the operator has to learn beforehand how far those commits went.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -239,7 +238,8 @@ export class Positions {
       if (closed.aborted) return;
       const startedMs = clock.monotonicMs();
       await this.readTenant(tenant);
-      // If the pageserver has died, find that out once, instead of waiting for it again with each of its tenants.
+      // A read that took this long suggests a dead pageserver. List the shards again, so that the reads of that pageserver's other tenants
+      // fail at once instead of each waiting for a timeout.
       if (clock.monotonicMs() - startedMs >= RECENT_MS) await directory.refresh(closed);
       owedMs += (clock.monotonicMs() - startedMs) * (1 / SWEEP_SHARE_MAX - 1);
       if (owedMs < TICK_MS) continue;
@@ -374,9 +374,9 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: 
 }
 
 /**
- * Whether the timeline should be compared with the pageserver again: the pageserver's position has moved, the replicas
- * may have changed, or the number of branches has changed. Branches count because a pageserver can advance, crash, and
- * be back at the old position before the next reading. Only a new branch then shows that it had advanced.
+ * Whether the timeline should be compared with the pageserver again: the pageserver's position has moved, the replicas may have changed, or
+ * the number of branches has changed. Branches matter because, between two readings, a pageserver can advance, create a branch, crash, and
+ * fall back to its old position. Only the new branch then shows that the pageserver had advanced.
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;

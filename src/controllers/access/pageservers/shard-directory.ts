@@ -42,7 +42,7 @@ export class ShardDirectory {
   private readonly options: ShardDirectoryOptions;
   private last: Listing = { tenants: new Map(), problem: undefined };
   private listedAtMs = Number.NEGATIVE_INFINITY;
-  /** When the current problem was first seen. */
+  /** Monotonic time since when every listing of the shards has had a problem. Meaningful only while there is a problem. */
   private troubleSinceMs = Number.POSITIVE_INFINITY;
   private listing: Promise<void> | undefined;
 
@@ -75,7 +75,7 @@ export class ShardDirectory {
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
-    return `a pageserver that does not respond may have taken the tenant over (${this.problem}). If that pageserver is gone for good, take it out of spec.pageservers`;
+    return `the tenant may have moved to a pageserver that does not respond (${this.problem}). If that pageserver is gone for good, take it out of spec.pageservers`;
   }
 
   /**
@@ -107,7 +107,7 @@ export class ShardDirectory {
     const newer = `the newest copy of the timeline's tenant. That copy (tenant generation ${gone?.generation}) was last seen on ${gone?.client.url}. If the tenant was deleted and created again, restart the operator`;
     const inactive = gone === undefined ? "the timeline's tenant in the state Active" : newer;
     const what = this.lacks(tenant)
-      ? 'its tenant'
+      ? "the timeline's tenant"
       : shards.length < count
         ? "every shard of the timeline's tenant"
         : inactive;

@@ -31,8 +31,8 @@ const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
 
 /**
- * Makes a pageserver upload the WAL that it has in memory. These are the only changes that the operator makes on a
- * pageserver, and it makes them only in a rescue.
+ * Makes a pageserver upload the WAL that it has in memory, or forget WAL records that change no data. The operator changes nothing else on
+ * a pageserver, and does these things only for a rescue.
  */
 export class Uploads {
   private readonly options: UploadsOptions;

@@ -149,7 +149,7 @@ export class Admission {
 
   /**
    * Keeps a timeline's place in the queue without starting its recovery. Call it if the concurrency limits would allow the recovery, but
-   * the timeline still has to wait for another recovery to end.
+   * the timeline has to wait for something else, such as space on the recipient's disk.
    */
   keepWaiting(candidate: Candidate): void {
     this.enqueue(candidate);
@@ -228,7 +228,7 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // Count recoveries that are only verifying their copy separately from the others. Reading a large copy back takes seconds, and the next
+    // Recoveries that only have to verify their copy count against a separate budget. Reading a large copy back takes seconds, and the next
     // pull can begin meanwhile.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())

@@ -64,8 +64,9 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns what the branches of this timeline need to know for their own reconciles: which branches are lost, and whether this timeline is
- * itself a lost branch. If these facts have changed, also requests a reconcile of each branch.
+ * Returns two facts that the branches of this timeline need for their own reconciles. `lostBranches` lists the branches that begin in WAL
+ * which this timeline's rescue gives up. `lostWith` is set if this timeline itself begins in WAL that an ancestor has given up. Also
+ * requests a reconcile of each branch when `lostWith` changes, or when the list becomes final or stops being final.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,
@@ -104,8 +105,8 @@ export function withDescendants(
 }
 
 /**
- * Stores new `BranchFacts`, the lists of lost branches and branches in doubt, for the timeline `owner`. Requests a reconcile of each branch
- * whose entry in those lists has changed, except for the timeline that is being reconciled now.
+ * Stores new `BranchFacts` for the timeline `owner`. They list the branches whose branch point is lost, and the branches in doubt. Requests
+ * a reconcile of each branch whose entry in those lists has changed, except for the timeline that is being reconciled now.
  */
 export function learnBranchFacts(
   { cluster, timeline, clock }: ReconcileContext,

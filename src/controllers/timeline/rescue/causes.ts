@@ -111,7 +111,7 @@ function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): R
     : { kind: 'FormerMemberUnreachable', id: former.id };
 }
 
-/** The obstacle to report if a safekeeper has a seal or a replica that blocks the rescue, and that only a person can move away. */
+/** The obstacle to report if a seal or a replica on a safekeeper blocks the rescue, and only a person can move it away. */
 export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
   // If the safekeeper returns a status for the replica, the replica is not sealed. The pod may still report a seal, but a compute has

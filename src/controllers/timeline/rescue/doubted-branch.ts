@@ -32,7 +32,7 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
-      branch === timeline.timelineId ? 'It' : `Its ancestor ${branch}`,
+      branch === timeline.timelineId ? 'This timeline' : `This timeline's ancestor ${branch}`,
       id,
       kindOfDoubt(owner, branch, id),
     );
@@ -60,7 +60,7 @@ function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   }
   return {
     kind: 'Observing',
-    message: `Waiting for the pageserver to reach the branch point in ${ancestor.timelineId}.`,
+    message: `Waiting for the pageserver to reach the branch point in the ancestor timeline ${ancestor.timelineId}.`,
   };
 }
 
@@ -113,7 +113,7 @@ const DOUBTS: Record<BranchDoubt, string> = {
   UnseenAncestor:
     'branches off WAL that the pageserver has lost. No safekeeper of this cluster has listed the parent timeline.',
   Compute:
-    "branches off WAL that its parent had lost. The parent's compute has sent WAL past the branch point, but the operator could not verify that this is the same WAL that was lost.",
+    "branches off WAL that its parent had lost. The parent's compute has since sent WAL that reaches past the branch point, but the operator could not verify that this WAL is the same as the lost WAL.",
   Shards:
     "branches off a retired timeline, at an LSN where the tenant's shards may have read different WAL. If they have, a compute on the branch reads a mix of rows from two histories.",
   Fork: 'branches off at an LSN where its parent has had two different histories of WAL. If the pageserver has switched from one history to the other since that branch was created, a compute on the branch reads a mix of rows from both.',

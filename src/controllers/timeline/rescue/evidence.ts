@@ -53,8 +53,8 @@ interface Tombstones {
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * Whether a member runs an old Neon, in which a tombstone keeps an excluded timeline from being created again until the safekeeper restarts
- * (`RescueInput.hasLastingTombstones`).
+ * Whether a member runs an old Neon (`RescueInput.hasLastingTombstones`). After an exclusion, such a safekeeper keeps a tombstone, and
+ * refuses to create the timeline again until the safekeeper is restarted.
  *
  * Safekeepers do not report this behaviour, so the operator tests each safekeeper. The operator asks it to pull a timeline that does not
  * exist, with a membership configuration that omits this safekeeper. A newer Neon refuses the pull as `NotMember`, whereas an old Neon only
@@ -206,8 +206,8 @@ async function withoutUnproven(
 }
 
 /**
- * The number of the first segment after `end` that a pageserver cannot read through; infinite if there is none. Such a segment exists if a
- * rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that LSN.
+ * The number of the first segment after `end` that has a gap in its WAL, at which a pageserver would stop; infinite if there is none. Such
+ * a segment exists if a rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that LSN.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};

@@ -144,7 +144,7 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 
 /**
  * Whether the timeline was idle just before its replicas were lost. The operator determines that when it notices the loss. Once the stored
- * plan says so, the result stays true, unless WAL turns up after that plan's `committedLsn`.
+ * plan says that the timeline was idle, the result stays true, unless WAL turns up after that plan's `committedLsn`.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,

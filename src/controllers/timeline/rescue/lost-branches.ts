@@ -27,7 +27,8 @@ import type { BranchPoint } from '../../../domain/history/ingested.ts';
 import type { Acted, Observed } from '../steps.ts';
 import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
-// Updates a timeline's `BranchFacts` whenever some of its WAL is given up, with or without a rescue.
+// Updates a timeline's `BranchFacts` whenever some of its WAL is given up, with or without a rescue. In this file a branch is called *lost*
+// if the WAL at its branch point is gone. The branch's own replicas may be intact.
 
 /**
  * In these phases the rescue has created new, empty replicas (seeds). They must not be mistaken for a sign that a compute has started the
@@ -100,10 +101,10 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * While a member reports no replica, stores in the baseline (`owedLsn`) the highest branch point after the pageserver's position. A branch
- * point proves that the WAL once reached that far. The members that are still up may lack that WAL, and could elect a compute that writes
- * other WAL past the branch point. Without `owedLsn`, the loss of the original WAL would then go unnoticed. Nothing is stored during a
- * rescue, because the rescue's plan lists the branches.
+ * Stores the timeline's highest branch point in the baseline, as `owedLsn`, if that branch point is after the pageserver's position and
+ * some member reports no replica. A branch point proves that the WAL once reached that far. The members that are still up may lack that
+ * WAL, and could elect a compute that writes other WAL past the branch point. Without `owedLsn`, the loss of the original WAL would then go
+ * unnoticed. Nothing is stored during a rescue, because the rescue's plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -247,9 +248,9 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds the branches that were lost in the timeline's last rescue to the timeline's `BranchFacts`. If the timeline is itself a lost branch,
- * its own id is added too. The entry in the ancestor's `BranchFacts` would not be enough, because Neon can detach a branch from its
- * ancestor.
+ * Adds the branches that the timeline's last rescue has lost or put in doubt to the timeline's `BranchFacts`. If the timeline is itself a
+ * lost branch, its own id is added instead. The entry in the ancestor's `BranchFacts` would not be enough, because Neon can detach a branch
+ * from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -300,7 +301,8 @@ function withListedBranches(observed: Observed, facts: BranchFacts, planned: rea
   const { cutLsn } = facts;
   if (cutLsn === undefined || cluster.pageservers === undefined) return facts;
   const { positions } = cluster.pageservers;
-  // Ask for the list at once. Every branch that is created before the list arrives is put in doubt, although it is intact.
+  // Ask the pageserver for its list of branches at once. A branch that is created from the new WAL before the list arrives is intact, but
+  // would be put in doubt too.
   const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'), record.cutAtMs);
   const isListed =
     reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;

@@ -138,8 +138,8 @@ async function compareThroughSeed(
 }
 
 /**
- * Writes the WAL record that Postgres needs to start to the new replicas (seeds). A first round of requests stores the record on all seeds.
- * Only then does a second round tell the seeds that the record is committed.
+ * Sends one WAL record to the new replicas (seeds), because Postgres cannot start without that record. A first round of requests stores the
+ * record on all seeds. Only then does a second round tell the seeds that the record is committed.
  */
 async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'AppendRecord' }>, signal: AbortSignal) {
   const { timeline, observation } = observed;

@@ -155,7 +155,10 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
   return baselineAfter(input, rescue) ?? (isChosen ? input.baseline : undefined);
 }
 
-/** Keeps the result of the last rescue in `status.rescue`. A plan that was never begun is removed, because no rescue is needed any more. */
+/**
+ * Called when no rescue is planned in this reconcile. Keeps the result of the last rescue in `status.rescue`, but removes a plan that was
+ * never begun.
+ */
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';

@@ -44,8 +44,8 @@ const UNREAD: PageserverReading = { ...NOT_ASKED, answer: { kind: 'Unknown', pro
 
 /**
  * Plans the rescue of a timeline whose quorum is lost, and performs one step of the rescue in each reconcile. The class keeps nothing in
- * memory: each step follows from the SafekeeperTimeline's status. So a new state of the rescue is stored there before any step that depends
- * on it is taken.
+ * memory: each step follows from the SafekeeperTimeline's status. So each new state of the rescue is first written to that status, and only
+ * then is the next step taken.
  */
 export class Rescuer {
   private readonly options: RescuerOptions;

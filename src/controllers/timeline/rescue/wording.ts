@@ -29,7 +29,7 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
   if (refusal === 'HistoriesJoined')
-    return 'The pageserver has joined two histories of WAL, so start no compute on this timeline. Keep the timeline, because its branches use its data from before the join.';
+    return 'The pageserver has joined two histories of WAL, so the data after the join is corrupt. Start no compute on this timeline. Do not delete the timeline either, because its branches use its data from before the join.';
   const why =
     refusal === undefined ? 'Its rescue could not be finished' : `The timeline cannot go on under its id (${refusal})`;
   return `${why}. Its data stays on the pageserver, and its branches can still use that data.`;
@@ -60,14 +60,14 @@ function describeWait(
   rescue: Rescue,
   { pageserver, ancestry }: RescueInput,
 ) {
-  const taken = 'waits until the pageserver, which finds safekeepers through the broker, has read';
+  const taken = 'waits until the pageserver has found the safekeepers through the storage broker, and has read';
   const waits: Partial<Record<RescueWait, string>> = {
     Member: `waits for safekeeper ${id}`,
     Refill: `waits while a compute sends missing WAL to safekeeper ${id}`,
     Pageserver: `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`,
     Probe: `waits until safekeeper ${id} can read remote storage`,
-    Replay: `${taken} the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
-    Ingest: `${taken} the WAL of the safekeepers`,
+    Replay: `${taken} the WAL from remote storage up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
+    Ingest: `${taken} their WAL`,
     Ancestor: `waits until the ancestor timeline ${ancestry?.ancestor} has its WAL up to the branch point again`,
   };
   return waits[on];
@@ -85,7 +85,7 @@ function describePhase(rescue: Rescue): string {
     case 'Retired':
       return 'has given the timeline up';
     case 'Copying':
-      return `copies ${nameAll('safekeeper', [rescue.survivor])}`;
+      return `copies the replica of ${nameAll('safekeeper', [rescue.survivor])} to the other members`;
     case 'Probing':
       return 'looks for more WAL in remote storage';
     case 'Replaying':
@@ -97,6 +97,6 @@ function describePhase(rescue: Rescue): string {
     case 'Done':
       return `has ended: the timeline goes on at ${formatLsn(rescue.lsn)}`;
     case 'Abandoned':
-      return 'is abandoned: it was cancelled, or what is left of the timeline has changed';
+      return 'is abandoned: either it was cancelled, or what is left of the timeline has changed since the plan was made';
   }
 }
