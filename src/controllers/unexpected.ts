@@ -40,7 +40,7 @@ export function reportingErrors(
   reconcile: Reconcile,
   { controller, metrics, clock, report }: UnexpectedOptions,
 ): Reconcile {
-  /** For each key, the monotonic time since when its reconciles have failed without interruption. */
+  /** For each key, the monotonic time at which its current series of failed reconciles began. */
   const failingSince = new Map<ObjectKey, number>();
   return async (key, signal) => {
     try {

@@ -9,7 +9,7 @@ export interface Advice {
   readonly text: string;
   /** The command that carries out the last sentence of `text`. */
   readonly action?: Action | undefined;
-  /** If the command stands in the middle of the last sentence, the words after the command. May be empty. */
+  /** The words after the command. Set only if the command stands in the middle of the last sentence. May be empty. */
   readonly rest?: string | undefined;
   /** Whole sentences that follow the advice: alternatives, or how to keep the problem from recurring. */
   readonly note?: string | undefined;
@@ -24,7 +24,7 @@ export interface Alarm {
   readonly advice: Steps;
 }
 
-/** A command that advice can name. Its namespace, cluster and object are filled in later, from an {@link Address}. */
+/** A command that a piece of advice can recommend. Its namespace, cluster and object are filled in later, from an {@link Address}. */
 export type Action = Verb | KubectlAction | OtherAction;
 
 type Verb =
@@ -319,7 +319,7 @@ export const MENTIONS = {
   abortMigration: '…/safekeeper_migrate_abort',
 } as const;
 
-/** The flags of `rescue` by which a person gives up members and outdated replicas. */
+/** The flags of `rescue` by which a person declares safekeepers gone, and allows the deletion of outdated replicas. */
 export function consentFlags(gone: readonly number[], deletesOutdated: boolean): string[] {
   return [...(gone.length > 0 ? ['--gone', gone.join()] : []), ...(deletesOutdated ? ['--delete-outdated'] : [])];
 }

@@ -37,14 +37,14 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * Set only if `timeUs` comes from the pageserver, and is later than the time of the replica's last commit. It is the latest commit time
-   * that the pageserver has in the WAL before the replica's last commit. If `earlierUs` equals `timeUs`, the two commits may merely be out
-   * of time order in the same WAL, so the later time does not prove a different history (see `compareMarks`).
+   * The latest commit time that the pageserver reports for the LSN just before a replica's last commit. Set only if `timeUs` comes from the
+   * pageserver, and is later than the time of that commit. Such a later time proves a different history only if `earlierUs` differs from
+   * `timeUs`. `compareMarks` explains why.
    */
   readonly earlierUs?: bigint | undefined;
 }
 
-/** A value that tells one history from all others: a fingerprint from a safekeeper, or the time of a pageserver's last commit. */
+/** A value that identifies a history: a fingerprint from a safekeeper, or the time of a pageserver's last commit. */
 export type Mark = Fingerprint | CommitTime;
 
 /**
@@ -96,8 +96,8 @@ export interface SharedCommit {
   readonly askedLsn: Lsn;
   /**
    * The result of checking whether the pageserver has joined two histories, that is, has read one history up to some LSN and another after
-   * it. The check is made only if the replica has the pageserver's last commit, and the pageserver's earlier WAL may still be from another
-   * history.
+   * it. The check is made only if the replica has the pageserver's last commit, but there is reason to suspect the pageserver's earlier
+   * WAL.
    */
   readonly join?: Join | undefined;
 }

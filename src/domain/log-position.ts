@@ -26,7 +26,7 @@ export function compareLogPositions(a: LogPosition, b: LogPosition): number {
   return compareLogEnds(a, b) || compare(a.term, b.term) || compare(a.commitLsn, b.commitLsn);
 }
 
-/** All replicas whose WAL ends in the same term and at the same LSN as the most advanced replica's. The best comes first. */
+/** All replicas whose WAL ends in the same term and at the same LSN as the most advanced replica's, sorted with the best replica first. */
 export function mostAdvanced<Candidate extends LogPosition & { readonly id: SafekeeperId }>(
   candidates: readonly Candidate[],
 ): Candidate[] {

@@ -72,15 +72,15 @@ export type Answer =
       readonly isExcluded?: true;
     }
   /**
-   * The safekeeper responds "not found", but its disk has a directory of the timeline that it could not load. The operator knows of the
-   * directory because a pull to this safekeeper has failed on it.
+   * The safekeeper responds "not found", but its disk has a directory of the timeline that the safekeeper could not load. The operator
+   * knows this because the directory has made a pull to this safekeeper fail.
    */
   | { readonly kind: 'NotLoaded' }
   | { readonly kind: 'Deleted' }
   | { readonly kind: 'Unreachable'; readonly problem: string; readonly isRestoring?: true }
   /**
-   * `isBeingCreated` means that the safekeeper is installing a copy, or that the request for the copy was cut off
-   * halfway. In the second case the state lasts until the safekeeper restarts.
+   * `isBeingCreated` means that the safekeeper is installing a copy of the timeline, or that a pull was cut off halfway. After a pull was
+   * cut off, the safekeeper keeps giving this response until it restarts.
    */
   | { readonly kind: 'Unknown'; readonly problem: string; readonly isBeingCreated?: true; readonly isRestoring?: true };
 

@@ -19,7 +19,7 @@ export interface Applied {
   /** The name of the PodDisruptionBudget that the operator keeps for this cluster; undefined if there is none now. */
   readonly budget: string | undefined;
   readonly hasWrittenBudget: boolean;
-  /** The message with which an admission policy has refused the budget. */
+  /** The error message, if an admission policy has refused the budget. */
   readonly budgetRefusal: string | undefined;
   readonly registrations: Registrations | 'Kept';
   readonly restarts: readonly PodEvent[];
@@ -36,9 +36,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * A monotonic time. Before the operator restarts a pod, it must have read each timeline of that pod's safekeeper after this time. The
-   * time stays fixed while the restart waits for the reads. If it moved on, the first reads could be too old by the time the last ones
-   * finish.
+   * Before the operator restarts a pod, it reads the status of each timeline on that pod's safekeeper. Only reads after this monotonic time
+   * count. The time stays fixed until all reads are done. Otherwise the first reads could become too old before the last ones finish.
    */
   private readsSinceMs: number | undefined;
 
@@ -97,9 +96,9 @@ export class Applier {
   }
 
   /**
-   * Whether the operator has just read the status of each of the safekeeper's timelines. If not, this function requests the reads. They are
-   * needed because only a timeline's status shows that a compute has lost its connection to a safekeeper; a scan does not. The last read of
-   * a timeline may be an hour old.
+   * Whether the operator has just read the status of each of the safekeeper's timelines. If not, this function requests the reads. A scan
+   * is not enough, because it does not show whether a compute has lost its connection to the safekeeper. Only a timeline's status shows
+   * that, and the last read of that status may be an hour old.
    */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;

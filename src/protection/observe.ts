@@ -74,7 +74,9 @@ export class Observer {
   private readonly recent;
   private budgetRefusal: string | undefined;
   private restoring: ReadonlySet<string> = new Set();
-  /** Identifies the last repair in the cluster's status, and has the monotonic time at which this process first saw it. */
+  /**
+   * `key` identifies the last repair in the cluster's status. `seenAtMs` is the monotonic time at which this process first saw that repair.
+   */
   private repair: { readonly key: string; readonly seenAtMs: number } | undefined;
 
   constructor(options: ObserverOptions, watches: Watches) {
@@ -146,7 +148,7 @@ export class Observer {
 
   /**
    * Takes note of the result of writing the PodDisruptionBudget. If an admission policy has refused the write, the operator repeats its dry
-   * run of the budget. The policy may be newer than the last dry run, whose result would then be outdated.
+   * run of the budget, because the policy may have been added since the last dry run.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -276,9 +278,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change, because a stale workload makes the operator misjudge which pods are
-    // outdated. For example, just after `guardRollouts` is turned off, outdated pods that seem up to date would lose the label `guarded`,
-    // and their controllers could delete them all at once.
+    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator could take outdated pods
+    // for up to date. That is dangerous just after `guardRollouts` is turned off: those pods would lose the label `guarded`, and their
+    // controllers could then delete them all at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

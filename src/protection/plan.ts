@@ -101,8 +101,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If this reconcile changes `status.protection.repair`, restart no pod now. The next repair can be planned only after the change is
-  // stored. A rollout that went ahead in the meantime could restart a pod that ought to wait for its repair.
+  // If this reconcile changes `status.protection.repair`, restart no pod now. Another repair may be due, but it can be planned only after
+  // the changed status is stored. Until then, a rollout could restart a pod that should wait for its repair.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -111,8 +111,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
 }
 
 /**
- * Plans the deletion of a pod that cannot start because of its `restore` container. The pod is deleted only after
- * `status.protection.withheld` tells the webhook to create the new pod without `restore`.
+ * Plans the deletion of a pod whose `restore` container keeps it from starting. The deletion waits until `status.protection.withheld` is
+ * set, because that field tells the webhook to leave `restore` out of the new pod.
  */
 function planTakingBack(observed: Observed): Restart | undefined {
   const { pod, safekeeper } = findStuck(observed) ?? {};
@@ -138,7 +138,7 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: Roll
   );
 }
 
-/** Whether the next pod's template contains a `restore` container that a rescue cannot use to read WAL from remote storage. */
+/** Whether the pod template has its own `restore` container, and that container could not read WAL from remote storage for a rescue. */
 function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
   const rehearsal = rehearsalOf(observed, pod);
   if (rehearsal?.restore !== 'Template') return false;

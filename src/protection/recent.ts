@@ -42,8 +42,8 @@ export class Recent<Value> {
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
 /**
- * The cache lifetime for results that the operator normally refreshes as soon as it notices a change. This lifetime matters only if the
- * operator misses a change.
+ * How long a result stays cached if the operator normally refreshes it at every change. This limit matters only if the operator misses a
+ * change.
  */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;

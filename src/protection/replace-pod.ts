@@ -29,7 +29,7 @@ export interface ReplaceOptions {
 }
 
 /**
- * Evicts or deletes the pod that is to be restarted, and any pods that a rescue restarts together with it. Returns the restarts that it has
+ * Evicts or deletes the pod that is to be restarted, and any pods that a rescue restarts together with it. Returns the restarts that were
  * carried out. Pods that get a new volume are removed elsewhere, in nodes/new-disk-steps.ts.
  */
 export async function replacePods(

@@ -113,8 +113,9 @@ export class Reporter {
     for (const { safekeeper, cause, result, until } of repairs.backoffs ?? []) {
       const isNews = before.backoffs?.find((each) => each.safekeeper === safekeeper)?.result !== result;
       if (!isNews || result === undefined || result === 'Succeeded') continue;
-      const next = until === undefined ? 'The operator does not restart it again.' : `The next restart is at ${until}.`;
-      const message = `The restart of safekeeper ${safekeeper} has not repaired it (${cause}). ${next}`;
+      const next =
+        until === undefined ? 'The operator will not try another restart.' : `The next restart is at ${until}.`;
+      const message = `Safekeeper ${safekeeper} was restarted, but the problem remains (${cause}). ${next}`;
       this.tell(
         round,
         'Repair failed',

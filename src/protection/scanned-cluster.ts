@@ -12,7 +12,10 @@ export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = {
   readonly timelines: readonly string[];
   readonly cause: string;
-  /** Other safekeepers that the rescue may restart together with this one, because all their timelines are already unable to commit. */
+  /**
+   * Other safekeepers that the rescue may restart together with this one. That does no harm, because none of their timelines can commit
+   * anyway.
+   */
   readonly together?: readonly number[];
 };
 
@@ -27,15 +30,18 @@ export interface RepairOutlook {
   readonly obstacles: readonly LastingBlocker[];
   /** The reasons for which the command `repair` would refuse to restart the pod. */
   readonly refusals: readonly Blocker[];
-  /** Set if the safekeeper's next pod gets `restore` from its pod template, and that `restore` cannot be used to read remote storage. */
+  /**
+   * Set if the safekeeper's replacement pod would get `restore` from the pod template, and that `restore` cannot be used to read remote
+   * storage.
+   */
   readonly lacksStorageAccess?: boolean | undefined;
   /** Set if the safekeeper's data is on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if the safekeeper can be stopped safely only after a person has stopped the computes of all timelines that lack a replica. While
-   * those computes run, another safekeeper has to be repaired first.
+   * Set if stopping the safekeeper is safe only while the timelines that lack a replica have no running compute. Either a person stops
+   * those computes, or another safekeeper has to be repaired first.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;

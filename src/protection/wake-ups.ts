@@ -17,8 +17,8 @@ export interface WakeUps {
 
 /**
  * The minimum time between two reconciles that are triggered by changes. While a pod restart or a volume replacement is under way, the
- * cluster is also reconciled at this interval. Both procedures wait for things that no watch reports: reads of timelines, changes of
- * claims, and the end of a backoff.
+ * cluster is reconciled at this interval even without a change. That is needed because no watch reports what those procedures wait for: a
+ * finished read of a timeline, a changed claim, or the end of a backoff.
  */
 export const STEP_MS = 2_000;
 /**

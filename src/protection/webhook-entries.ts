@@ -44,10 +44,9 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
  * While a safekeeper's volume is being replaced, returns the safekeeper's new PersistentVolumeClaim and the other safekeepers' nodes. Until
  * the new pod is scheduled, the webhook refuses to let the scheduler choose one of those nodes for the claim.
  *
- * Only a replacement that the operator has started gets this guard, and not one that a person has started with `repair --new-disk`. The
- * reason is that the scheduler may keep choosing a refused node, so that the pod stays `Pending`. The operator then has the pod created
- * again with a node affinity, as soon as a node is free. `repair --new-disk` cannot help the pod in this way, because the command has
- * exited by then.
+ * This guard has a risk: the scheduler may keep choosing a refused node, so that the pod stays `Pending`. The operator resolves that as
+ * soon as a node is free, by recreating the pod with a node affinity. The command `repair --new-disk` cannot do the same, because it has
+ * exited by then. So the guard applies only to replacements that the operator has started.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

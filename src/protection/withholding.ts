@@ -10,9 +10,9 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
 import { admittedImage } from './proofs/rehearsals.ts';
 
-// Decides when to leave `restore` out of new pods (to *withhold* it), because that container keeps them from starting. A pod without
-// `restore` is better than no pod. But `restore` is never left out if the spec says `failurePolicy: Fail`, or if the pod's disk may need a
-// refill.
+// Decides when to leave `restore` out of new pods (to *withhold* it). The operator does so if `restore` would keep the pods from starting,
+// because a pod without `restore` is better than no pod. But `restore` is never left out if the spec says `failurePolicy: Fail`, or if the
+// pod's disk may need a refill.
 
 /** A safekeeper that the operator has evicted, and whose new pod cannot be created or started because of the `restore` container. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
@@ -32,7 +32,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   const stuck = findStuck(evidence);
   if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
     const { reason, message, safekeeper } = stuck;
-    // If the `restore` container works in other pods, leave it out only of this safekeeper's new pods.
+    // If the `restore` container works in other pods, only this safekeeper's new pods go without it.
     const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, admittedImage(rehearsals, image)));
     const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
     return { reason, message, image, generation, safekeepers };
@@ -43,9 +43,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   );
 }
 
-/**
- * Decides to leave `restore` out of new pods before any pod has failed, if the dry runs show that `restore` would keep a pod from starting.
- */
+/** Decides to leave `restore` out of new pods as a precaution, if the dry runs show that `restore` would keep a pod from starting. */
 function foresee(
   { rehearsals = [], pods }: Evidence,
   image: string,
@@ -53,9 +51,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. There is one exception: no pod has tried the
-  // pull yet (`isUntried`), because all pods are gone or still starting. Then keep adding `restore`, unless it is left out already. The
-  // pull may succeed after all, and disks are especially likely to need `restore` after all pods were down.
+  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. But if all pods are gone or still starting,
+  // none has tried the pull yet (`isUntried`). In that case keep adding `restore`, unless it is left out already. The pull may still
+  // succeed, and disks are especially likely to need `restore` after all pods were down.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -66,9 +64,9 @@ function foresee(
 /**
  * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
  *
- * If `restore` keeps the evicted pod's replacement from starting, the operator may have that replacement created again without `restore`.
- * That is safe because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot start keeps its
- * `restore`, because its disk may be empty.
+ * If `restore` keeps the evicted pod's replacement from starting, the operator can recreate the replacement without `restore`. That is safe
+ * because the safekeeper was seen with its replicas just before the eviction. The operator never does this for other pods that cannot
+ * start, because their disks may be empty.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -116,8 +114,8 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 
 /**
  * Describes how the `restore` container has failed to run. Undefined if the container is still at work, or has written its termination
- * message. That message proves that the container can run. If the pod does not start in spite of the message, the disk is at fault, because
- * `restore` never holds back a safekeeper whose disk is intact.
+ * message. A container that has written that message can evidently run. If the safekeeper still does not start, the disk is at fault,
+ * because `restore` never holds back a safekeeper whose disk is intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

@@ -85,7 +85,7 @@ describe.skipIf(!hasKubectl)('admission', () => {
     const { code, errors, output } = await check();
     expect([code, errors]).toEqual([
       1,
-      expect.stringMatching(/NoCluster.*can lose commits.*Install the operator[^]*Undetermined/),
+      expect.stringMatching(/NoCluster.*commits can be lost.*Install the operator[^]*Undetermined/),
     ]);
     await kubectl('apply -k deploy');
     // There is no network of Services here.
@@ -146,10 +146,10 @@ describe.skipIf(!hasKubectl)('admission', () => {
   test('after an upgrade, check prints the permission for dry runs that its finding asks for', async () => {
     const messages = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].message}');
     await kubectl(`delete rolebinding ${SYSTEM}-dry-runs`);
-    await poll(messages).toContain('Cannot try the next pod');
+    await poll(messages).toContain('Cannot try a replacement pod');
     expect(await injected()).toBe('operator:7');
     await kubectl('apply -f -', (await check()).output.toString());
-    await poll(messages).not.toContain('Cannot try the next pod');
+    await poll(messages).not.toContain('Cannot try a replacement pod');
   });
 
   test('a container that a policy refuses is withheld only with Ignore, also while a quota is used up', async () => {
@@ -178,13 +178,13 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await poll(findings).toContain('PodRefused');
     await demand('masters', "'system:masters' in request.userInfo.groups");
     await kubectl('delete validatingadmissionpolicybinding nobody');
-    await poll(messages).toContain('is not allowed to try the next pod');
+    await poll(messages).toContain('is not allowed to try a replacement pod');
     await poll(findings).not.toContain('Refused');
     // Times of creation are whole seconds.
     const since = await kubectl('get skc neon -o jsonpath={.status.internal.refusedDryRun.since}');
     await expect.poll(() => Date.now() - Date.parse(since)).toBeGreaterThan(1_000);
     await kubectl('create -f -', safekeeper(6));
-    await poll(messages).not.toContain('next pod');
+    await poll(messages).not.toContain('replacement pod');
     await kubectl('delete validatingadmissionpolicybinding masters');
     await kubectl('delete pod sk-6');
   });

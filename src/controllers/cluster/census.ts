@@ -43,13 +43,13 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * One timeline, as `tenant/timeline`, whose term lies in the future by the operator's clock. A fence derives its term from the current
-   * time, and this timeline's term is higher than the term that a fence would choose now.
+   * One timeline, as `tenant/timeline`, whose term is ahead of the operator's clock. A fence derives its term from the current time, and
+   * this timeline's term is higher than the term that a fence would get now.
    */
   readonly aheadOfClock: string | undefined;
   /**
    * Safekeepers to which a compute does not stream WAL, as in `maintenance.detached`. Unlike that field, this one ignores timelines with a
-   * replaced member, because it is normal that their computes do not know the successor yet.
+   * replaced member: it is normal that their computes do not know that member's successor yet.
    */
   readonly detached: readonly SafekeeperId[];
 }

@@ -6,7 +6,7 @@ import { liftAndAnnotate, sealsLeftIn } from '../access/discovery/lift-seals.ts'
 import { liftLeftoverSeals } from '../../domain/next-steps/notice-steps.ts';
 import { REASONS } from '../../domain/conditions/reasons.ts';
 
-/** The most timelines and pods that the message names. */
+/** The message names at most this many timelines, and gives commands for at most this many pods. */
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**

@@ -5,8 +5,8 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 type Entry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 
 /**
- * For each unreachable safekeeper that has no pod now, adds the name of its last known pod and node to its status entry. People need these
- * names most while the safekeeper is down.
+ * If an unreachable safekeeper has no pod now, adds the names of its last known pod and node to the safekeeper's status entry. People need
+ * these names most while the safekeeper is down.
  */
 export function withLastPlaces(
   entries: readonly Entry[],

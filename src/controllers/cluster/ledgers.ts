@@ -57,7 +57,7 @@ const LOGGED_NAMES_MAX = 20;
 export class Ledgers {
   private readonly options: LedgersOptions;
   private readonly opened = new WeakMap<TimelineTable, Open>();
-  /** For each cluster, the monotonic time since when reading its ledger is forbidden. */
+  /** For each cluster, the monotonic time at which the API server began to forbid reading the cluster's ledger. */
   private readonly refusedSinceMs = new Map<ObjectKey, number>();
 
   constructor(options: LedgersOptions) {
@@ -75,7 +75,7 @@ export class Ledgers {
       const fields = { cluster: keyOf(cluster), configMap: configMapName(page) };
       log.warn(
         fields,
-        "A ConfigMap with the timelines' positions is damaged. It is written again, with what the operator still knows",
+        "A ConfigMap with the timelines' positions is damaged. The operator rewrites that ConfigMap with the positions that are still known",
       );
     });
     try {
@@ -142,7 +142,7 @@ export class Ledgers {
       const fields = { cluster: key, count: forgotten.length, first: forgotten.slice(0, LOGGED_NAMES_MAX) };
       this.options.log.warn(
         fields,
-        "Some timelines are in the ConfigMaps with the timelines' positions, but on no safekeeper. These timelines count as deleted, because the previous operator did not keep those ConfigMaps up to date",
+        "The ledger (the ConfigMaps with the timelines' positions) lists timelines that no safekeeper has. The previous operator did not keep the ledger up to date, so these timelines are assumed to have been deleted",
       );
     }
     const isCheckDue = nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS;

@@ -3,7 +3,7 @@ import type { ScannedCluster } from '../../protection/scanned-cluster.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { isUpIn } from './census.ts';
 
-// Looks at the timelines of a safekeeper whose node is down, to help decide whether it may get a new disk.
+// Looks at the timelines of a safekeeper whose node is down, to help decide whether the safekeeper may get a new disk.
 
 export function sharedWith(
   { timelines, presence }: ClusterRuntime,

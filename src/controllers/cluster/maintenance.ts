@@ -60,8 +60,8 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  // A person may have declared a safekeeper gone for a rescue, although it has returned since. If that safekeeper is down only for a
-  // restart, do not list it as gone, because no other pod may be stopped during the restart.
+  // A safekeeper may have come back after a person declared it gone for a rescue. If that safekeeper is now down only for a restart, do not
+  // list it as gone. Otherwise another pod could be stopped during the restart.
   const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
   const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);

@@ -35,7 +35,7 @@ export interface Notice extends ConditionClaim {
 
 export interface NoticesOptions {
   readonly lease: OperatorLease | undefined;
-  /** Returns a message that names the fields which the installed CRDs lack. Undefined if the CRDs lack no field. */
+  /** Returns a message that names the fields missing from the installed CRDs. Undefined if no field is missing. */
   readonly outdated: () => string | undefined;
 }
 
@@ -84,7 +84,7 @@ export function noticesOf(
     ObjectsRefused: when(
       creations.lastingRefusal,
       (refusal) =>
-        `The API server refuses to create SafekeeperTimeline objects. A timeline without an object is still healed, but you can neither approve its recovery nor rescue it. The API server's response: ${sentence(refusal)}`,
+        `The API server refuses to create SafekeeperTimeline objects. A timeline without an object is still healed, but you cannot approve a recovery or start a rescue for that timeline. The API server's response: ${sentence(refusal)}`,
     ),
     StorageControllerSilent: when(
       ownership?.lastingProblem,
@@ -107,7 +107,7 @@ export function noticesOf(
     RecordsIncomplete: when(
       cluster.timelines.ledgerProblem,
       (problem) =>
-        `${REASONS.RecordsIncomplete} If the operator restarts, it may mistake rolled-back volumes for healthy ones. The ledger (the ConfigMaps with these positions) could not be updated: ${sentence(problem)}`,
+        `${REASONS.RecordsIncomplete} If the operator restarts, it may mistake rolled-back volumes for healthy ones. The ledger (the ConfigMaps with the timelines' positions) could not be updated: ${sentence(problem)}`,
     ),
   });
 }

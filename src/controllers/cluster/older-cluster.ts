@@ -9,9 +9,9 @@ export interface SafekeeperLocation {
 }
 
 /**
- * Finds an older SafekeeperCluster in the same namespace that has one of these safekeepers, for example after a rename in Git. Only the
- * older cluster may manage the safekeepers. If both clusters did, each would ignore the other cluster's pause and limits. Other namespaces
- * are not searched, so that a user of one namespace cannot disable a cluster in another namespace.
+ * Finds an older SafekeeperCluster in the same namespace that also includes one of these safekeepers, for example after a rename in Git.
+ * Only the older cluster may manage the safekeepers. If both clusters did, each would ignore the other cluster's pause and limits. Other
+ * namespaces are not searched, so that a user of one namespace cannot disable a cluster in another namespace.
  */
 export function findOlderCluster(
   object: SafekeeperCluster,

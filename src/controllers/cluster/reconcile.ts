@@ -63,14 +63,14 @@ const SETTLING_POLL_MS = 100;
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
   /**
-   * For each cluster, what its timelines depended on when they were last enqueued: the safekeepers, which of them were reachable, the spec
+   * For each cluster, a snapshot from the last time its timelines were enqueued: the safekeepers, which of them were reachable, the spec
    * and the pause.
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * For each cluster, the scan after which the operator last looked for replicas that a compute has created again. The next search compares
-   * with that scan. It is not always the previous scan, because a reconcile can fail between its scan and its search, for example on a
-   * conflict when it writes the status.
+   * The operator searches for replicas that a compute has created again, by comparing two scans. This map has, for each cluster, the newest
+   * scan that was searched. That is not always the previous scan: a reconcile can fail after scanning but before searching, for example on
+   * a conflict when it writes the status.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -139,9 +139,9 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the newest cached version of the SafekeeperCluster, or `object` if the settings have changed since. A newer version can exist
-   * because `ClusterSummary` may write the status during a scan. The API server would refuse a status write based on the older version, and
-   * the whole scan would be repeated.
+   * Returns the newest cached version of the SafekeeperCluster, provided that its settings are the same as in `object`. Otherwise returns
+   * `object`. A newer version can exist because `ClusterSummary` may write the status during a scan. The API server would refuse a status
+   * write based on the older version, and the whole scan would be repeated.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
@@ -296,7 +296,7 @@ export class ClusterReconciler {
     const { namespace } = object.metadata;
     const found = discovery ?? { safekeepers: [] };
     const excluded = await findExcluded(this.options.client, namespace, selectors, found, signal);
-    // Keep the safekeepers' ids but not their addresses, because the changed `spec.discovery` may give them other addresses.
+    // Keep only the safekeepers' ids. Their addresses may be different under the new `spec.discovery`.
     return new Map([...safekeepers.keys()].filter((id) => !excluded.has(id)).map((id) => [id, undefined]));
   }
 

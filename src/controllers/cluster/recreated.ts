@@ -62,7 +62,7 @@ export function describeRecreated({ id, timelines }: Recreated, namespace: strin
   const more = timelines.length > 1 ? ` and ${timelines.length - 1} more` : '';
   return (
     `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created ` +
-    'each missing replica again, empty. Until such a replica has its WAL back, its vote in an election can lose commits. ' +
+    'an empty replica in place of each missing one. Commits can be lost if such a replica votes in an election before it has its WAL back. ' +
     describeAdvice({ text: 'Protect the cluster', action: { kind: 'Check' } }, { namespace })
   );
 }

@@ -7,7 +7,7 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { scanCluster } from '../access/inventory/inventory.ts';
 import { movesOf } from '../state/replacements.ts';
 
-/** What the reconciles of timelines depend on, apart from their replicas. */
+/** Facts about the cluster that affect the reconcile of every timeline. The states of the replicas are not included. */
 export interface Circumstances {
   /**
    * One string that combines the cluster's safekeepers, the replacements and drains, and the storage controller's URL. If the string
@@ -15,8 +15,8 @@ export interface Circumstances {
    */
   readonly members: string;
   /**
-   * The spec, the pause, and which safekeepers are reachable. If one of them changes, only timelines that are being worked on, or that have
-   * a SafekeeperTimeline object, are reconciled again.
+   * The spec, whether the cluster is paused, and which safekeepers are reachable. If one of them changes, only timelines that are being
+   * worked on, or that have a SafekeeperTimeline object, are reconciled again.
    */
   readonly rest: readonly unknown[];
 }

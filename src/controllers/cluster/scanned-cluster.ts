@@ -26,7 +26,7 @@ const NEEDED: LastingBlocker = {
   isPassing: false,
 };
 
-/** What the protection controller, which looks after the pods with `restore`, may know about a scanned cluster. */
+/** A view of a scanned cluster for the protection controller. That controller manages the pods with `restore`. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;
@@ -90,8 +90,8 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
 }
 
 /**
- * Stores, for each safekeeper, whether and when its pod will be restarted to repair its bad replicas. If that has changed for a safekeeper,
- * the timelines that wait for the repair are reconciled first, so that their statuses show the change at once.
+ * Stores, for each safekeeper, whether and when its pod will be restarted to repair bad replicas. If this outlook has changed, the
+ * timelines that wait for that repair are reconciled early, so that their statuses show the change at once.
  */
 function expectRepairs(
   cluster: ClusterRuntime,

@@ -126,8 +126,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
-      // While a timeline has lost its quorum, a changed message alone causes a write, because the message says whether the command `rescue`
-      // could begin.
+      // While a timeline lacks its quorum, write the status even if only the message has changed. The message then says whether the command
+      // `rescue` could begin.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
       // Sort the counts by name before comparing, because the API server returns fields in a different order than they were written in.
       Object.entries(timelines ?? {})
@@ -193,7 +193,7 @@ function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: S
   });
 }
 
-/** Events for a new status: the reason of `Ready` has changed, or a pause has begun or ended. */
+/** The events to send for a new status. An event may be due if the reason of `Ready` has changed, or if a pause has begun or ended. */
 export function clusterEvents(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): OutcomeEvent[] {
   const find = ({ conditions: claims }: SafekeeperClusterStatus, type: ConditionType) => findCondition(claims, type);
   const paused = find(after, 'Paused');
@@ -250,8 +250,8 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // While a safekeeper cannot be read, an unread timeline may lack its majority. A count of zero timelines proves nothing then either,
-  // because that safekeeper may have the last replicas of timelines that the operator has never seen.
+  // While a safekeeper is unreachable, a timeline that has not been read yet may lack its majority. Even a cluster with no known timeline
+  // is in doubt then: the unreachable safekeeper may have the last replicas of timelines that the operator has never seen.
   const isUnread = !census.areAllUp && (total === 0 || redundant + degraded < total);
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];

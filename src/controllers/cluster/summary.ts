@@ -15,14 +15,14 @@ export interface ClusterSummaryOptions {
   readonly clock: Clock;
 }
 
-/** The earliest monotonic times of a cluster's next routine update and next urgent update. */
+/** The earliest monotonic times at which a cluster's status may be updated again: for a routine update, and for an urgent one. */
 interface Turns {
   readonly routineMs: number;
   readonly urgentMs: number;
 }
 
 const INTERVAL_MIN_MS = 1_000;
-/** The largest share of the operator's time that it spends on building a cluster's status, for routine and for urgent updates. */
+/** The operator spends at most these fractions of its time on building a cluster's status: one for routine updates, one for urgent ones. */
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
 /**

@@ -17,8 +17,8 @@ import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
   /**
-   * The causes of the cluster's problem. The cluster's message ends with advice for these causes. The field is absent if the advice is
-   * given elsewhere: in the timelines' statuses, or in the status entry about a node that is down.
+   * The causes of the cluster's problem. The cluster's message ends with advice for these causes. Absent if the advice is given elsewhere:
+   * in the timelines' statuses, or where the status reports a node that is down.
    */
   readonly causes?: readonly Cause[] | undefined;
 }
@@ -189,7 +189,7 @@ function judgeRedundant(
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: 'WaitingForWitnesses',
       stalled: undefined,
-      message: `At risk: Kubernetes reports no ready pod for ${nameAll('safekeeper', unready)}, so Services send no traffic there. ${figures}.`,
+      message: `At risk: Kubernetes reports no ready pod for ${nameAll('safekeeper', unready)}, and Services send traffic only to ready pods. ${figures}.`,
     };
   }
   if (counts.redundant < counts.total) {
@@ -214,7 +214,7 @@ function judgeRedundant(
   if (seals?.areAllThereIs === true)
     return needsYou(
       'LeftoverSeals',
-      'all timelines on the disks are sealed, so no compute can start on them. The operator knows none of these timelines.',
+      'all timelines on the disks are sealed, so no compute can start. The operator knows none of these timelines.',
       { kind: 'OnlySealsLeft' },
     );
   const sealed =
@@ -244,13 +244,13 @@ export function describeUnavailable(count: number): string {
 }
 
 function allDisksEmpty(count: number): ClusterVerdict {
-  const message = `all safekeepers were empty when the operator started, although they had at least ${countOf(count, 'timeline')} before.`;
+  const message = `all safekeepers were empty when the operator started, although the cluster had at least ${countOf(count, 'timeline')} before.`;
   return needsYou('AllReplicasLost', message, { kind: 'AllDisksEmpty' });
 }
 
 /**
- * The safekeepers that `spec.replace` names as replaced, and whose pod is running `restore`. `restore` never lets a replaced safekeeper
- * start, and the operator no longer expects a response from that safekeeper.
+ * The safekeepers that `spec.replace` names as replaced, but whose pod is running the container `restore`. That container never lets a
+ * replaced safekeeper start, and the operator no longer expects a response from such a safekeeper.
  */
 function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
   return [...spec.replace.keys()].filter(

@@ -18,10 +18,10 @@ export type RecoveryResult =
       readonly kind: 'Recovered';
       readonly fromLsn: Lsn;
       readonly toLsn: Lsn;
-      /** The replicas' statuses from the last read before the pull, and the recipient's status after the pull. */
+      /** The statuses of the replicas, as last read before the pull. The recipient's status was read after the pull. */
       readonly reads: Observation;
     }
-  /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
+  /** The operator read everything again, and found that the plan was no longer valid. Nothing was pulled, and a new plan is needed. */
   | {
       readonly kind: 'Discarded';
       readonly message: string;
@@ -42,7 +42,7 @@ export type RecoveryResult =
       readonly kind: 'Failed';
       readonly reason: Reason;
       readonly message: string;
-      /** Set if the restored replica could not be verified: the position that it must reach before it counts as complete. */
+      /** Set if the restored replica could not be verified. The replica counts as complete only once it reaches this position. */
       readonly promised?: RecordedReplica;
     };
 
@@ -56,7 +56,7 @@ export interface Copied {
   readonly pulled: PullResult;
 }
 
-/** How long a recipient may be unreachable after its pull, and how often it is asked in that time. */
+/** After a pull: how long the operator waits for an unreachable recipient, and the pause between two requests to that recipient. */
 const SILENCE_MS_MAX = 30_000;
 const ASK_AGAIN_MS = 1_000;
 
@@ -134,14 +134,14 @@ async function explainBrokenStream(
 
 function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, isOffloaded }: WalPlacement): string {
   if (uploadedPartial === undefined) return '';
-  const cause = `. If the pull fails again, the likely cause is that remote storage has lost the partial segment ${uploadedPartial}, which the donor has to copy for the recipient`;
+  const cause = `. If the pull fails again, the likely cause is that remote storage has lost the partial segment ${uploadedPartial}. The donor has to copy that segment for the recipient`;
   const reset = commandOf(
     { kind: 'Request', method: 'POST', rest: '/backup_partial_reset' },
     { ...ANYWHERE, timeline },
   );
   return isOffloaded
-    ? `${cause}. In that case put that object back into remote storage. The donor cannot upload it again, because the timeline is offloaded`
-    : `${cause}. In that case act while the donor still has that WAL on its disk: have the donor upload it again with ${reset}`;
+    ? `${cause}. If the segment is missing, put it back into remote storage. The donor cannot upload it again, because the timeline is offloaded`
+    : `${cause}. If the segment is missing, act while its WAL is still on the donor's disk: have the donor upload the segment again with ${reset}`;
 }
 
 async function verify(

@@ -109,8 +109,8 @@ export async function refuseCopy(
 }
 
 /**
- * If the comparison found wrong bytes on a witness, reports that witness as damaged. Call it only after the new copy was verified: a
- * damaged replica no longer counts as a witness, and until then the recovery needs that witness.
+ * Reports a witness as damaged if the comparison found wrong bytes in its WAL. Call this function only after the new copy was verified.
+ * Until then the recovery needs that witness, and a damaged replica would no longer count as one.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
@@ -124,8 +124,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // If the donor took part in no comparison, its replica is offloaded. A pull of an offloaded replica copies the WAL within remote storage,
-  // and the safekeeper does not report a failure of that copy. So check that the recipient's segments exist.
+  // If the donor took part in no comparison, the donor's replica is offloaded. A pull then copies the WAL from one place in remote storage
+  // to another, and the safekeeper reports no error if that fails. So check that the recipient's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

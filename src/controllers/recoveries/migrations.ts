@@ -18,7 +18,7 @@ const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
 const NO_EFFECT =
   'the storage controller reports that the migration has finished, but the replicas still list other members';
-/** How long all requests pause after one got no response, for example because the storage controller restarts. */
+/** How long to delay all requests after a request got no response, for example because the storage controller is restarting. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
 const PRESENCE_INTERVAL_MS = 500;
@@ -35,7 +35,7 @@ export interface MigrationsOptions {
   readonly closed: AbortSignal;
 }
 
-/** The requests for one timeline that have failed in a row, or have had no effect. */
+/** A timeline's latest series of migration requests that have failed or have had no effect. */
 export interface FailedMigration extends Pick<Migration, 'kind'> {
   readonly count: number;
   /** Monotonic time in ms from which the request may be repeated. */
@@ -45,7 +45,7 @@ export interface FailedMigration extends Pick<Migration, 'kind'> {
 
 /** The storage controller is unreachable. */
 export interface Outage {
-  /** Monotonic time in ms since when the storage controller has been unreachable. */
+  /** Monotonic time in ms at which the storage controller became unreachable. */
   readonly sinceMs: number;
   readonly problem: string;
 }
@@ -64,7 +64,7 @@ export class Migrations {
   private readonly begun = new Set<ObjectKey>();
   private readonly waiting = new Set<ObjectKey>();
   private readonly failures = new Map<ObjectKey, FailedMigration>();
-  /** For each timeline whose request was not sent when its turn came, the reason. */
+  /** The reasons why migrations were postponed, by timeline. */
   private readonly objections = new Map<ObjectKey, string>();
   /**
    * For each timeline, the members that the storage controller has confirmed when it last finished or aborted a migration. An entry stays
@@ -262,8 +262,8 @@ export class Migrations {
     this.isPausing = true;
     const goOn = () => {
       this.isPausing = false;
-      // Forget the outage if no migration is waiting or running. The operator then sends no more migration requests, so the outage would
-      // stay on record even after the controller is back.
+      // Forget the outage if no migration is waiting or running. Without migrations the operator sends no request that could show that the
+      // controller is back, so the outage would stay on record.
       if (this.waitingCount + this.running.size === 0) this.outage = undefined;
       this.announce();
     };

@@ -63,8 +63,8 @@ export async function pull(
 
 /**
  * Creates the replica of a timeline that never had a compute. A pull cannot do that, because the donor has no WAL file and so cannot send a
- * snapshot. Returns undefined if the donor has received WAL by now. For a moment the new replica can vote although its term has not been
- * raised yet. That is safe, because a compute also needs the vote of a witness, and the witnesses are fenced.
+ * snapshot. Returns undefined if the donor has received WAL by now. The new replica's term is raised in a second request, and the replica
+ * could vote between the two requests. That is safe, because a compute also needs the vote of a witness, and the witnesses are fenced.
  */
 export async function createUnwritten(
   { timeline, intent }: PullOrder,
@@ -83,9 +83,9 @@ export async function createUnwritten(
 }
 
 /**
- * A pull also copies the donor's list of its partial segments in remote storage. This function clears that list on the new replica. Call it
- * right after the pull. Otherwise the recipient would delete the donor's partial segments at its own first upload, which may come at any
- * time.
+ * Each replica has a list of the partial segments that it has uploaded to remote storage. A pull copies the donor's list to the new
+ * replica, and this function clears the copied list. Call the function right after the pull. Otherwise the recipient would delete the
+ * donor's partial segments when it first uploads one of its own, which may happen at any time.
  */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },

@@ -40,7 +40,7 @@ export interface RecoveryOrder extends Observer, PullOrder {
   /** Whether this process is still certain to be the only leader, judged by its own clock and the last renewal of its Lease. */
   readonly isLeading: () => boolean;
   readonly takeTurn: Slot['takeTurn'];
-  /** Called when the fence forces a new election of a connected compute. */
+  /** Called when the fence forces a connected compute to hold a new election. */
   readonly onElection: () => void;
 }
 
@@ -62,7 +62,7 @@ export interface RecoveryProgress {
 const CURRENT_MS = 1_000;
 /** The recipient's replica is read again right before the pull if its last read is older than this. */
 const RECIPIENT_AGE_MAX_MS = 20;
-/** The most pulls in one attempt of a recovery. A pull is repeated if the donor's term changes during it. */
+/** One attempt of a recovery makes at most this many pulls. A pull is repeated if the donor's term changes during the pull. */
 const COPIES_MAX = 3;
 
 const OVERTAKEN = {
@@ -136,8 +136,8 @@ async function copy(
 }
 
 /**
- * Whether the pull broke off because the donor's term changed, for example because the compute's election after the fence came late. Such a
- * pull merely began too early, and does not count as a failure.
+ * Whether the pull broke off because the donor's term changed. That happens, for example, if the compute is slow to hold its election after
+ * the fence. Such a pull merely began too early, and does not count as a failure.
  */
 async function hasDonorTermChanged(
   order: RecoveryOrder,
@@ -187,7 +187,7 @@ async function withTimeout<Value>(
 
 interface Ready {
   readonly turn: Turn;
-  /** When the recipient's replica was lost, according to what the operator knew when it raised the fence. */
+  /** When the recipient's replica was lost. This is the value that the operator knew when it raised the fence. */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;
 }
@@ -257,8 +257,8 @@ async function takeFinalRead(
 }
 
 /**
- * Checks whether the safekeepers that were replaced are still running. All timelines that are about to be copied share one request to each
- * safekeeper, because a request to a node that has vanished takes its whole timeout.
+ * Checks whether the replaced safekeepers are still running. Recoveries share one request to each of these safekeepers, because a request
+ * to a vanished node lasts until it times out.
  */
 async function askFormer(
   { cluster, clock }: RecoveryOrder,
@@ -288,7 +288,7 @@ function confirm(
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
     return discarded(
-      `since the recovery was planned, safekeeper ${intent.recipient} has either failed to respond or reported a different state of its replica`,
+      `after the recovery was planned, safekeeper ${intent.recipient} either failed to respond or reported a different state of its replica`,
     );
   }
   const confirmation = order.engine.confirm(intent, {

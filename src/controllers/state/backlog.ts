@@ -1,12 +1,9 @@
 import type { Clock } from '../../base/clock.ts';
 import { DelayHeap } from '../../kube/queue/delay-heap.ts';
 
-/** How many waiting timelines are read each second just to keep their state current, while no recovery can begin. */
+/** While no recovery can begin, this many waiting timelines are still read each second, to keep their state current. */
 const REFRESHES_PER_SECOND = 20;
-/**
- * The most timelines that are read at once. The limit keeps these reads from delaying the requests of running
- * recoveries.
- */
+/** The maximum number of timelines that are read at once. The limit keeps these reads from delaying the requests of running recoveries. */
 const READING_MAX = 8;
 
 /**
@@ -38,8 +35,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Compute how many waiting timelines may be read just to keep their state current. Reads that were made to begin a recovery use up the
-    // same budget, so nothing is left of it while recoveries start in quick succession.
+    // Compute how many waiting timelines may be read just to keep their state current. Subtract the reads that were made to begin a
+    // recovery. So while recoveries start in quick succession, no other reads are made.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

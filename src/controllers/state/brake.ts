@@ -5,9 +5,9 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because each computation may visit all lost replicas. A result is reused for one more
- * change of the `TimelineTable` for every 100 timelines that lack a replica. So with 1,000 such timelines, it is reused for about 10
- * changes. Every scan also causes a new computation.
+ * Limits how often the storm brake is computed, because each computation may visit all lost replicas. The more timelines lack a replica,
+ * the longer a result is reused. With 1,000 such timelines, the result is reused until the `TimelineTable` has changed about 10 times
+ * (1,000 divided by this constant). Every scan also causes a new computation.
  */
 const LOSSES_PER_CHANGE = 100;
 

@@ -17,9 +17,9 @@ export interface Invalidated {
 }
 
 /**
- * Compares the timelines' verdicts with the scan `now`. `records` must already have every timeline that this scan lists. In the result,
- * `unread` has the timelines that must be read again only because one of their safekeepers has changed, for example by restarting. No
- * safekeeper's list contradicts the verdicts of those timelines.
+ * Compares each timeline's last reconcile (its verdict) with the scan `now`. `records` must already contain every timeline that this scan
+ * lists. In the result, `unread` has the timelines that must be read again only because one of their safekeepers has changed, for example
+ * by restarting. No safekeeper's list contradicts the verdicts of those timelines.
  */
 export function findInvalidated(
   records: ReadonlyMap<string, TimelineRecord>,
@@ -29,8 +29,8 @@ export function findInvalidated(
   const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
   const isSame = ({ id, state, timelines }: SafekeeperView) =>
     before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-  // If no safekeeper's list of timelines has changed, skip the timelines that were last read before the previous scan. That scan has
-  // already compared them with the same lists.
+  // If no safekeeper's list of timelines has changed, skip the timelines that have not been read since the previous scan began. That scan
+  // has already compared them with the same lists.
   const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
   const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
   const contradicted = new Set(newlyListed(records, reachable, isOlder));

@@ -24,8 +24,8 @@ export class LedgerGap {
   private lastReadAtMs = 0;
 
   /**
-   * Returns a `LedgerGap` if the previous operator process did not keep the ledger up to date. Undefined if the ledger was kept up to date.
-   * Also undefined if the cluster's status has no count of timelines, because the ledger then cannot be checked against that count.
+   * Returns a `LedgerGap` if the previous operator process did not keep the ledger up to date. Otherwise undefined. Also undefined if the
+   * cluster's status has no count of timelines, because there is then nothing to check the ledger against.
    */
   static before(status: SafekeeperClusterStatus, retiredCount: number): LedgerGap | undefined {
     const { timelines, safekeepers = [] } = status;

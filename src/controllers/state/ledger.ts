@@ -29,13 +29,13 @@ export interface PageStore {
 }
 
 /**
- * The most entries in the journal, which is the ledger's ConfigMap for recent changes. That many entries take about 600 KiB, and a
- * ConfigMap may have 1 MiB.
+ * The maximum number of entries in the journal, which is the ledger's ConfigMap for recent changes. That many entries take about 600 KiB,
+ * and a ConfigMap may have 1 MiB.
  */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * Unchanged entries stay in the *journal*, the ledger's ConfigMap for recent changes, as long as there are at most this many. That many
- * entries take under 10 KiB, so moving them to a long-term ConfigMap is not worth the write.
+ * The *journal* is the ledger's ConfigMap for recent changes. Up to this many unchanged entries may stay there. They take under 10 KiB, so
+ * moving them to a long-term ConfigMap is not worth the write.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
@@ -149,8 +149,8 @@ export class Ledger {
 
   /**
    * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps, until the journal has at most
-   * `room` entries. Each entry belongs in one particular long-term ConfigMap. The ConfigMap in which most of the journal's entries belong
-   * is written first.
+   * `room` entries. Each entry belongs in one particular long-term ConfigMap. The ConfigMap that will receive the most entries is written
+   * first.
    */
   private async makeRoom(room: number, signal: AbortSignal): Promise<number> {
     if (this.journal.size <= room) return 0;

@@ -19,8 +19,8 @@ export interface Loss {
   /** Monotonic time in ms since when `process` has reported the loss. */
   readonly reportedSinceMs: number;
   /**
-   * Set if the safekeeper has refused a pull, because the timeline's directory already exists on its disk but cannot be loaded. The value
-   * is the monotonic time of the next attempt.
+   * Set if the safekeeper has refused a pull because its disk already has a directory for the timeline. The safekeeper cannot load the
+   * replica in that directory. The value is the monotonic time of the next attempt.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
@@ -56,7 +56,7 @@ type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /**
  * Updates the entry of a lost replica after its safekeeper has reported the loss again. `process` identifies the safekeeper's process. If
- * the safekeeper has restarted, or may have, the entry keeps only the time at which the loss began.
+ * the safekeeper may have restarted since its last report, the entry is reset, and keeps only the time at which the loss began.
  */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
@@ -79,8 +79,8 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
 }
 
 /**
- * Converts a lost replica to the form in which the status stores it. If the timeline's directory exists on the safekeeper's disk but cannot
- * be loaded, the entry shows that by having no `lostSince`.
+ * Converts a lost replica to the form in which the status stores it. An entry without `lostSince` means that the timeline's directory
+ * exists on the safekeeper's disk, but cannot be loaded.
  */
 export function lossEntry(
   id: SafekeeperId,

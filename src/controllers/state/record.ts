@@ -47,7 +47,7 @@ export interface RecordObserver {
 }
 
 const NOTHING_PACKED = packPositions(NO_POSITIONS);
-/** Caches the positions that were unpacked last, because each step of a reconcile asks for them. */
+/** Caches the most recently unpacked positions, because each step of a reconcile needs them. */
 const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: unpackPositions });
 
 /** All that the operator knows of one timeline, whether or not the timeline has a SafekeeperTimeline. */
@@ -234,8 +234,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // If the quorum is lost and some replicas are hollow, also forget that they are hollow, and forget the stored WAL positions. If the
-    // quorum is intact, hollow replicas stay marked as hollow, so that the operator repairs them.
+    // If the quorum is lost and some replicas are marked as hollow, clear those marks and the stored WAL positions. If the quorum is
+    // intact, keep the marks, so that the operator repairs the hollow replicas.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

@@ -23,8 +23,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Whether the operator may ever restart the safekeeper's pod by itself. False if, for example, deleting the pod would also delete its
-   * data.
+   * Whether the operator may ever restart the safekeeper's pod by itself. False if, for example, deleting the pod would also delete the
+   * safekeeper's data.
    */
   isManaged(id: SafekeeperId): boolean {
     return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');

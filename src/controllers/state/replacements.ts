@@ -23,8 +23,8 @@ export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain
 }
 
 /**
- * The progress of `spec.replace` and `spec.drain`; undefined if they are empty. Timelines that have not begun to move
- * count too. Otherwise the work would look finished right after the spec has changed.
+ * The progress of `spec.replace` and `spec.drain`; undefined if both are empty. The totals include timelines that have not begun to move.
+ * Otherwise the work would look finished right after the spec has changed.
  */
 export function countReplacements(
   spec: Pick<ClusterSpec, 'replace' | 'drain'>,
@@ -36,8 +36,8 @@ export function countReplacements(
   const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
-    // A timeline counts as moved only when the old safekeeper no longer lists the timeline. If a replica stayed on the old safekeeper, the
-    // storage controller would delete the replica later, and that deletion would also remove WAL from remote storage.
+    // Do not count a timeline as moved while the old safekeeper still lists it. If a replica stayed on the old safekeeper, the storage
+    // controller would delete the replica later, and that deletion would also remove WAL from remote storage.
     const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
       memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
     const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));

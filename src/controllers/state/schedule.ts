@@ -43,24 +43,24 @@ export interface Check extends Disposable {
 }
 
 /**
- * The most checks that are queued or running at once. The limit keeps recoveries and other clusters from having to wait
- * for a whole round of checks.
+ * At most this many checks are queued or running at once. Without the limit, recoveries and other clusters would have to wait until all
+ * timelines of this cluster are checked.
  */
 const CHECKS_MAX = 64;
 /**
- * The most periodic checks that run at once while a mass loss is being healed. The next check starts as soon as one ends, so the checks
- * still make progress while slow copies are running.
+ * While a mass loss is being healed, at most this many checks are queued or running at once. The next check starts as soon as one ends, so
+ * the checks still make progress while slow copies are running.
  */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * A *round* reads every timeline once, and takes this many ms for each timeline in the cluster. With 10,000 timelines a round takes an
- * hour, which is the default of `verifyInterval`.
+ * A *round* reads every timeline once. Its duration in ms is this number times the number of timelines. With 10,000 timelines a round takes
+ * an hour, which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /**
- * How many times in each round a safekeeper is asked for its summary of all its replicas ({@link screen}). A *round* reads every timeline
- * once. If a round takes an hour, the summaries are read every five minutes.
+ * Each safekeeper is asked for a summary of its replicas ({@link screen}) this many times in each *round*, the time in which every timeline
+ * is read once. If a round takes an hour, the summaries are read every five minutes.
  */
 const SCREENS_PER_ROUND = 12;
 /**
@@ -72,9 +72,9 @@ export const FILE_INTERVALS = 6;
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The periodic check of WAL files reads only some segments of a long timeline in each pass, and the number of the pass selects those
- * segments. The first pass gets a random number below this limit. The limit must exceed the number of passes needed to read all segments of
- * the longest timeline, or a first pass could never select some of the segments.
+ * The periodic check of WAL files works in numbered passes. A pass reads only some segments of a long timeline, chosen by the pass's
+ * number. The numbering starts at a random value below this limit. The limit must exceed the number of passes needed to cover the longest
+ * timeline. Otherwise some segments could never be chosen in the first pass.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -234,7 +234,9 @@ class Round {
     return Math.floor(this.rounds);
   }
 
-  /** Makes the fraction `part` of all timelines due. At most one whole round is due at a time. */
+  /**
+   * Lets `take` hand out more timelines. `part` says how many more, as a fraction of all timelines. The allowance never exceeds one round.
+   */
   advance(part: number): void {
     this.dueCount = Math.min(this.table.size, this.dueCount + part * this.table.size);
   }
@@ -310,8 +312,8 @@ export async function screen(
 }
 
 /**
- * Whether to compare this replica with the summary that its safekeeper gives of all its replicas. That is done only for an intact replica
- * of a healthy timeline, because other timelines are read soon anyway.
+ * Whether to check this replica against its entry in the safekeeper's summary. Only intact replicas of healthy timelines are checked that
+ * way, because other timelines are read soon anyway.
  */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);

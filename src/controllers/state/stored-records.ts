@@ -45,8 +45,8 @@ export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
   readonly names: readonly string[];
   /**
-   * The safekeepers that had timelines according to the previous operator process. Cleared once all safekeepers have
-   * sent their lists.
+   * The safekeepers that had timelines, according to the previous operator process. Cleared once every safekeeper has sent its list of
+   * timelines.
    */
   holders: readonly SafekeeperId[];
   /** Stored facts by the hash of the timeline's name, until a safekeeper's list shows which timeline that is. */

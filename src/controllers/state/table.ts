@@ -195,9 +195,10 @@ export class TimelineTable {
   }
 
   /**
-   * Decides about the timelines that appear only in an outdated ledger (see ledger-gap.ts). Normally they are added to the table, so that
-   * the operator reports them as lost. But `isSurplus` may find that the ledger has more timelines than the previous operator process
-   * counted. Some of them must then have been deleted, so none is added, unless the ledger has proved to be up to date after all.
+   * Decides whether to add the timelines that appear only in an outdated ledger (see ledger-gap.ts). Normally they are added to the table,
+   * so that the operator reports them as lost. None is added if `isSurplus` finds more timelines in the ledger than the previous operator
+   * process counted, because some of them must have been deleted. `isSurplus` is ignored if the ledger has proved to be up to date after
+   * all.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -272,15 +273,15 @@ export class TimelineTable {
     if (record.verdict?.hasJoinedData === true) return;
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline while some of its branches may depend on WAL that it has lost. A compute could create the timeline again,
-    // and write new WAL past the branch points. After that, only the operator's stored facts would show that the branches' WAL was lost.
+    // Do not forget a timeline that has lost WAL on which its branches may depend. A compute could create the timeline again, and write new
+    // WAL past the branch points. After that, only the operator's stored facts would show that the branches' WAL was lost.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // Forget the timeline only if no safekeeper may still have a replica. Ignore a replaced member from which the timeline has moved away,
-    // because that safekeeper may never respond again.
+    // Forget the timeline only if all safekeepers are known to have no replica. Ignore a replaced member from which the timeline has moved
+    // away, because that safekeeper may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }

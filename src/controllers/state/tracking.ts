@@ -51,24 +51,22 @@ export class Tracking {
   readonly disks: KnownDisks;
   /** The safekeepers' clients and addresses at the last reconcile. They are kept to notice when a safekeeper gets a new address. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
-  /** Monotonic time in ms at which offloaded WAL is read again, after the first read has failed. */
+  /** Set after a first read of offloaded WAL has failed: the monotonic time in ms at which to try again. */
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
-  /**
-   * The last fence that was raised for this timeline. Further attempts to copy reuse it, so that they do not interrupt the compute again.
-   */
+  /** The last fence that was raised for this timeline. Later attempts reuse this fence, so that the compute is not interrupted again. */
   fence: Fence | undefined;
   /**
-   * The term of the last fence, for the status. It is kept after `fence` is cleared, because a quick recovery may end
-   * before its first status is written.
+   * The term of the last fence, for the status. The term is kept after `fence` is cleared, because a quick recovery may end before the
+   * status has shown the fence.
    */
   fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
   ended: readonly HistoryEntry[] = [];
   /**
-   * Set if the API server has refused to store the timeline's status: that status, and the monotonic time in ms at which the write is tried
-   * again.
+   * Set if the API server has refused to store the timeline's status. Holds the refused status, and the monotonic time in ms of the next
+   * attempt to write it.
    */
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
   /**
@@ -142,9 +140,7 @@ export class Tracking {
     if (this.failed !== undefined) this.failed = { ...this.failed, nextAttemptAtMs: nowMs };
   }
 
-  /**
-   * Forgets the failed attempts and the fence once every member has its replica, so that the next loss begins afresh.
-   */
+  /** Called once every member has its replica. Forgets the failed attempts and the fence, so that they do not affect a later recovery. */
   settle(): void {
     if (this.task !== undefined) return;
     this.failed = undefined;
@@ -188,8 +184,8 @@ export class Tracking {
 }
 
 /**
- * The most timelines that the operator works on at once. Each needs a `Tracking` object, which takes a few KiB. Further timelines with a
- * problem are counted and reported, but have to wait until the work on another timeline ends.
+ * The operator works on at most this many timelines at once. Each needs a `Tracking` object, which takes a few KiB. Further timelines with
+ * a problem are counted and reported, but have to wait until the work on another timeline ends.
  */
 const COUNT_MAX = 25_000;
 /** If more timelines than this have a problem, they are reported together as one *mass loss*. Nobody would read so many single reports. */
@@ -221,7 +217,7 @@ export class Trackings {
     return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
   }
 
-  /** Whether there is no mass loss yet, but a cluster of this size can have one. */
+  /** True if there is no mass loss now, but the cluster has enough timelines for one. */
   mayBecomeMassLoss(timelineCount: number): boolean {
     return !this.isMassLoss && timelineCount > ITEMIZED_COUNT_MAX;
   }

@@ -24,16 +24,16 @@ export function outcomeIfAbsent(
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
     // Decide whether a safekeeper once had this timeline, which would show that the ids in the SafekeeperTimeline are not mistyped. A seal
-    // (the placeholder that `restore` leaves) is weak evidence of that: a pod reports only the seal's timeline id, so the tenant id could
-    // still be wrong. A seal is therefore accepted as evidence only if the operator knows no pageserver that could confirm both ids.
+    // (the placeholder that `restore` leaves) confirms only the timeline id, because pods report seals without a tenant id. So rely on a
+    // seal only if the spec names no pageserver that could confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
-  // Report a deletion without a warning only if the operator will remove the SafekeeperTimeline itself. Otherwise a
-  // person has to delete that object, and needs the warning.
+  // If the timeline was deleted, omit the warning only if the operator will remove the SafekeeperTimeline itself. Otherwise a person has to
+  // delete that object, and needs the warning.
   const isPruned = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
   if (deletedOn.length === 0 || !isPruned) return undefined;
   const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');

@@ -94,9 +94,9 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * If a pod may not be restarted, the status can advise a person to repair the replica inside the running pod. It does so only after the
- * timeline has been not Ready for this long, because the restart may still become allowed. For example, the operator may first restart
- * another safekeeper's pod, which gives that safekeeper its replicas back.
+ * If a pod may not be restarted, the status can advise a person to repair the replica inside the running pod. This advice appears only
+ * after the timeline has been not Ready for this long, because the restart may still become allowed. For example, the operator may first
+ * repair the replicas on another safekeeper.
  */
 const PATIENCE_MS = 3 * 60_000;
 
@@ -106,8 +106,8 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
 }
 
 /**
- * The timeline's members that `spec.replace` names, if they are at least half of all members, so that the remaining members are no
- * majority. Always undefined for a timeline without membership generations.
+ * The timeline's members that are listed as replaced in `spec.replace`. Undefined if the remaining members still form a majority, or if the
+ * timeline has no membership generations.
  */
 export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;

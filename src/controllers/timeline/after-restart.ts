@@ -21,8 +21,8 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // Ask the storage controller about a sealed replica even if the pod's last repair did not include this timeline. A repair leaves out a
-    // timeline that is known to be deleted or to have other members. But each reconcile of that timeline needs the controller's answer
+    // Ask the storage controller about a sealed replica even if the pod's last repair did not include this timeline. The repair may have
+    // skipped the timeline because it is deleted or has other members. Every reconcile must get that answer from the storage controller
     // again, to know that the replica must not be repaired.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();

@@ -92,9 +92,9 @@ function recordOf(
 }
 
 /**
- * The status of the first SafekeeperTimeline, which is the one in use. An unreadable status counts as empty, so that the status is written
- * again. A person may have created this object although the operator had already created one for the timeline. Until the person's object
- * has a status of its own, it inherits the past recoveries and the fence from the operator's object.
+ * The status of the first SafekeeperTimeline in the list, which is the object that the operator uses. An unreadable status counts as empty,
+ * so that the status is written again. A timeline can have two objects: one that the operator created, and one that a person added later.
+ * Until the person's object has a status of its own, it inherits the past recoveries and the fence from the operator's object.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

@@ -16,8 +16,8 @@ type Handled = Pick<
 
 /**
  * A person's decisions that have not been handled yet. Decisions are annotations. The operator does not remove these annotations, because a
- * GitOps tool would put them back. Instead the operator remembers each value that it has carried out or refused, and ignores that value
- * from then on. Otherwise an old annotation would also approve the recovery of a later, similar loss.
+ * GitOps tool would put them back. Instead the operator remembers the value of each annotation that it has acted on or refused, and ignores
+ * that value from then on. Otherwise an old annotation would also approve the recovery of a later, similar loss.
  */
 export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
@@ -68,8 +68,8 @@ export function handledDecisions(
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
   // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. Usually the recovery in the status shows
-  // that the annotation was used. But a sealed replica is copied by `restore` and not by a recovery, so the intact majority is the only
-  // sign that the copy was made.
+  // that the annotation was used. But a sealed replica is replaced by `restore`, without a recovery. The intact majority is then the only
+  // sign that the annotation was used.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);
@@ -103,7 +103,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
   const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
-    ? ` The operator has already carried out or refused your annotation. Remove it and set it again to repeat the decision.`
+    ? ` The operator has already acted on your annotation, or has refused it. Remove it and set it again to repeat your decision.`
     : ` The annotation ${name}: "${value}" is not the id of the recovery that the operator proposes now.`;
 }
 

@@ -88,8 +88,8 @@ function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext
 
 /**
  * Makes the members of an idle timeline read the end of its WAL from remote storage, if they have offloaded that WAL. Only such a read
- * shows that remote storage still has the WAL. After a failed read the check is repeated later, and a member counts as damaged only if its
- * read fails in that second check. So a short outage of remote storage raises no alarm.
+ * shows that remote storage still has the WAL. If a read fails, the check is repeated later. A member counts as damaged only if its read
+ * fails in that second check. So a short outage of remote storage raises no alarm.
  */
 async function readOffloaded(
   { cluster, timeline, tracking, clock }: ReconcileContext,

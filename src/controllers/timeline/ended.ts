@@ -64,8 +64,8 @@ export function takeRecoveryResult({
     case 'Discarded':
     case 'Failed': {
       if (result.kind === 'Failed' && result.promised !== undefined) {
-        // Remember the position that the failed copy should have reached, so that the new replica does not count as
-        // intact until it has caught up.
+        // Remember the WAL position that the failed copy should have reached. The recipient's replica does not count as intact until it
+        // reaches that position.
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
@@ -73,8 +73,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // Back off also if the recovery was discarded because its plan was no longer valid. The cause may repeat, and each attempt may raise
-      // the members' term again.
+      // The backoff also applies to a recovery that was discarded because its plan was no longer valid. The same thing may happen again,
+      // and each attempt may raise the members' term.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({
@@ -86,7 +86,7 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // A recovery that was cancelled, or ended before its pull and is simply planned again (`Overtaken`), does not count as a failure. The
+    // Neither result counts as a failure. `Overtaken` means that the recovery ended before its pull, and is simply planned again. The
     // timeline keeps the results of its disk checks, and queues again.
     case 'Overtaken':
     case 'Cancelled':

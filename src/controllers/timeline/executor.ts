@@ -46,8 +46,8 @@ export interface ExecutorOptions {
 }
 
 /**
- * Carries out the plan, which is the third step of a reconcile. All changes to a timeline go through this class. No other class checks
- * whether a change is forbidden by a pause, by `recovery.mode`, by the storm brake or by a lost leadership.
+ * Carries out the plan, which is the third step of a reconcile. All changes to a timeline go through this class. Only this class checks
+ * whether a change is forbidden by a pause, by `recovery.mode`, by the storm brake, or because the operator is no longer the leader.
  */
 export class Executor {
   private readonly options: ExecutorOptions;
@@ -109,8 +109,7 @@ export class Executor {
       migration === undefined || migrations === undefined
         ? undefined
         : { migration, migrations, laggards: laggardsOf(migration, planned.replicas) };
-    // If no migration is wanted any more, leave the queue of migrations. Otherwise the timeline would keep a place that
-    // others wait for.
+    // If the timeline no longer needs a migration, remove it from the queue of migrations, so that it does not hold up other timelines.
     if (wanted === undefined) migrations?.withdraw(key);
     // No recovery runs during a migration, because the storage controller makes the new members copy the timeline.
     const acted: Acted =

@@ -49,9 +49,9 @@ export async function findDamaged(
 }
 
 /**
- * Whether a segment in `window` begins with zeros. Valid WAL never does, so the safekeeper must have lost the file and created it again.
- * This check works where the other two checks for damage do not: `checkWindow` needs the safekeeper's WAL port, and `isOutvoted` needs two
- * other replicas.
+ * Whether a segment in `window` begins with zeros. Valid WAL never does, so zeros mean that the safekeeper has lost the segment's file and
+ * created it again. This check works where the other two checks for damage do not: `checkWindow` needs the safekeeper's WAL port, and
+ * `isOutvoted` needs two other replicas.
  */
 async function hasZeroedFile(
   { cluster, timeline }: ReconcileContext,

@@ -12,8 +12,8 @@ import type { ReconcileContext } from './steps.ts';
 // Asks the safekeepers for digests of parts of their WAL, to tell histories apart ("The fingerprint" in docs/internals/histories.md).
 
 /**
- * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. A safekeeper that fails to hash WAL on its own disk is
- * treated as if it had not responded at all.
+ * Adds fingerprints (digests of the last committed WAL) to the replicas' statuses. If a safekeeper cannot compute a digest of WAL that is
+ * on its disk, the safekeeper is treated as if it had not responded at all.
  */
 export async function withFingerprints(
   context: ReconcileContext,
@@ -38,7 +38,10 @@ export async function withFingerprints(
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof Failure)) throw error;
-      answers.set(holder.id, { kind: 'Unknown', problem: `it returns no digest of its WAL: ${describeError(error)}` });
+      answers.set(holder.id, {
+        kind: 'Unknown',
+        problem: `the request for a digest of its WAL failed: ${describeError(error)}`,
+      });
       return [];
     }
   };

@@ -131,7 +131,7 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
     return {
       kind: 'Observing',
       message:
-        'A branch of this timeline begins at an LSN that no replica reaches. The operator reads the replicas again.',
+        'A branch of this timeline begins at an LSN that no replica reaches. The operator is reading the replicas again to confirm this.',
     };
   if (awaitsAncestry(observed, isNew))
     return {
@@ -144,8 +144,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * The members that may have had a replica before this operator process first read the timeline. The process cannot know which members did,
- * so it assumes all current members, except those that report the timeline as deleted.
+ * The members that may have had a replica before this operator process first read the timeline. The process cannot know which members had
+ * one. So the result has all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -246,8 +246,9 @@ function isWorthReporting(
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
     // Report `MembersUnknown` only when every safekeeper has responded, or is no longer waited for. The wait has to end, because a
-    // safekeeper may stay down until a person names this timeline's members. Until then its `restore` cannot finish, and if its node is
-    // dead, it gets no new disk. If the report waited for that safekeeper, nobody would ever be asked to name the members.
+    // safekeeper may stay down until a person names this timeline's members: `restore` cannot finish without the members, and a safekeeper
+    // on a dead node gets no new disk without them. If the report waited for such a safekeeper, nobody would ever be asked to name the
+    // members.
     const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&

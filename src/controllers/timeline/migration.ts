@@ -55,7 +55,7 @@ export async function takeMigrationTurn(
   return objection === undefined;
 }
 
-/** Starts the migration. The request is cancelled if one of the members that the timeline is leaving stops responding. */
+/** Starts the migration. The request is cancelled if an outgoing member stops responding. */
 export function startMigration(
   { key, cluster, timeline }: ReconcileContext,
   { migration, migrations }: WantedMigration,
@@ -111,9 +111,9 @@ async function isReachable(
 }
 
 /**
- * Why the timeline cannot be copied to its new member now; undefined if it can. If the migration began anyway, it would get stuck halfway,
- * in the joint configuration, where commits need a majority of the new members too. Free space is checked because a copy that fills the new
- * member's disk would stop that safekeeper's other timelines.
+ * Why the timeline cannot be copied to its new member now; undefined if it can. A migration that began anyway would get stuck halfway, in
+ * the joint configuration. In that configuration, commits need a majority of the new members too. Free space is checked because the copy
+ * could fill the new member's disk, and so stop that safekeeper's other timelines.
  */
 async function migrationBlocker(
   { cluster, observation, clock }: Observed,
@@ -187,10 +187,10 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
   const { kind, leaving, target, empty, absent } = migration;
   const what =
     kind === 'Abort'
-      ? `The storage controller aborts the replacement of safekeeper ${leaving}`
-      : `The storage controller moves the timeline away from safekeeper ${leaving}, to safekeepers ${target.join(', ')}`;
+      ? `The storage controller has to abort the replacement of safekeeper ${leaving}`
+      : `The storage controller has to move the timeline away from safekeeper ${leaving}, to safekeepers ${target.join(', ')}`;
   if (absent.length > 0)
-    return `${what} when safekeeper ${absent.join(' and ')} responds. If the members changed while that safekeeper is unreachable, the storage controller would later delete the replica there, and with it the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
+    return `${what}. The operator first waits for safekeeper ${absent.join(' and ')} to respond. Without that wait, the storage controller would later delete that safekeeper's replica together with the timeline's WAL in remote storage. If that safekeeper is gone for good, name it in spec.replace.`;
   if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of the timeline.`;
   const obstacle = migrations.controllerOutage?.problem ?? migrations.objection(key);
   if (obstacle !== undefined) return `${what}. That is not possible yet: ${obstacle}.`;

@@ -30,8 +30,8 @@ import type { Observed, ReconcileContext } from './steps.ts';
 import type { RescueEntry } from '../../api/rescue.ts';
 
 /**
- * The first step of a reconcile: it reads the replicas, and checks their WAL files where that is due. `ended` is a
- * recovery that has just ended.
+ * The first step of a reconcile: it reads the replicas, and runs any due checks of their WAL files. `ended` is a recovery that has just
+ * ended.
  */
 export async function observe(
   context: ReconcileContext,
@@ -126,10 +126,9 @@ async function withSurvivorLast(
 }
 
 /**
- * The pageserver's last known position. If a rescue without a survivor is planned, the result has a second position, in the field
- * `shortfall.lsn`: the one that the pageserver had when the plan was made. Comparing the two positions shows whether the pageserver has
- * advanced since. After a restart of the operator, the position from the plan stands in for the current position until the pageserver has
- * been read.
+ * The pageserver's last known position. If a rescue without a survivor is planned, the result also has `shortfall.lsn`, the pageserver's
+ * position at the time of the plan. Comparing the two positions shows whether the pageserver has advanced since. A restarted operator uses
+ * the plan's position for both, until it has read the pageserver.
  */
 function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
   const { rescue } = status;
@@ -167,7 +166,7 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
 }
 
 /**
- * Whether a rescue without a survivor has begun, and has not created all its new, empty replicas (seeds) yet. If such a rescue is
+ * Whether a rescue without a survivor has begun, but still has some of its new, empty replicas (seeds) to create. If such a rescue is
  * abandoned, the result stays true until the next plan is made.
  */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
@@ -247,8 +246,8 @@ async function askWhetherDeleted(
 }
 
 /**
- * Remembers each lost replica, together with the start time of the safekeeper process that reports the loss. If the safekeeper stops
- * responding, the loss is not forgotten, because the safekeeper may respond again later without having restarted.
+ * Remembers each lost replica, together with the start time of the safekeeper process that reports the loss. The loss is remembered even
+ * while the safekeeper does not respond, because the same process may respond again later.
  */
 async function followLosses(
   { cluster, record, timeline, tracking, clock }: ReconcileContext,
@@ -268,7 +267,7 @@ async function followLosses(
       });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Ask a safekeeper for its process's start time only if the safekeeper has had the timeline, or is known to have lost it. Most other
+    // Request the process's start time only from a safekeeper that has had the timeline, or is known to have lost it. Most other
     // safekeepers are not members, and the start time from the last scan is good enough for them.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined
@@ -295,9 +294,9 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers each safekeeper's response, and since when that response has been unchanged. The operator may have noticed a problem before
- * this read. So the time since when a replica is lost comes from the `TimelineRecord`, and the time since when a safekeeper is unreachable
- * comes from the scans.
+ * Remembers each safekeeper's response, and the time at which the safekeeper began to give that response. The operator may have noticed a
+ * problem before this read. So the start time comes from the `TimelineRecord` for a lost replica, and from the scans for an unreachable
+ * safekeeper.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

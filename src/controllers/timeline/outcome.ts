@@ -96,8 +96,8 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
     return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add that safekeeper to the cluster.`;
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
-    ? `Safekeeper ${id} is a member according to the timeline's membership configuration, but not in the cluster. Add it to the cluster.`
-    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again to the SafekeeperCluster. If it is gone for good, you still have to add it first, so that you can then give it a successor (docs/guides/replacing.md). There is another way, but only if the compute already uses other safekeepers: set spec.members to the ids of all safekeepers that the compute uses.`;
+    ? `Safekeeper ${id} is listed in the timeline's membership configuration, but is not in the cluster. Add that safekeeper to the cluster.`
+    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again to the SafekeeperCluster. Do so even if the safekeeper is gone for good, and then give it a successor (docs/guides/replacing.md). If the compute already uses other safekeepers, you can instead set spec.members to the ids of all safekeepers that the compute uses.`;
 }
 
 /**
@@ -152,6 +152,6 @@ function waitForEvidence(
     ready: 'ReplicaLost',
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: clock.monotonicMs() + INSPECT_AGAIN_MS,
-    message: `Safekeeper ${recipient} lost its replica. The replica is restored once ${condition}.`,
+    message: `Safekeeper ${recipient} lost its replica. The replica will be restored after ${condition}.`,
   };
 }

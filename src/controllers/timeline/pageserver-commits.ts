@@ -23,8 +23,8 @@ import type { ReconcileContext } from './steps.ts';
 type Asking = Pick<ReconcileContext, 'cluster' | 'timeline'>;
 
 /**
- * The most bytes that can lie between the end of one WAL record and the end of the field `xl_prev` in the next record's header. A page
- * header may be among them.
+ * The largest possible distance in bytes between the end of one WAL record and the end of the field `xl_prev` in the next record's header.
+ * The distance allows for a page header in between.
  */
 const RECORD_START_BYTES_MAX = 56n;
 
@@ -37,7 +37,7 @@ const TIMEOUT_MS = 20_000;
 /** The HTTP status with which a pageserver says that it has no commit up to an LSN. */
 const NO_COMMIT_STATUS = 412;
 
-/** Rounds an LSN up to 8 bytes, because a pageserver's position includes the padding after a WAL record. */
+/** Rounds an LSN up to a multiple of 8, because a pageserver's position includes the padding after a WAL record. */
 const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 
 /**
@@ -81,11 +81,11 @@ export async function withPageserverCommits(
 }
 
 /**
- * Ignores suspect replicas until the operator has asked the pageserver for its position, by treating their safekeepers as if they had not
- * responded. This matters just after the operator has started. A replica is suspect if it has a new term that begins before
- * `baseline.owedLsn`, an LSN that is known to have been committed (see `unseenForkOf`). That term may have overwritten commits, and only a
- * comparison with the pageserver can tell. If the replica were accepted first, its term would be added to the baseline. The term would then
- * no longer look new, and the comparison would never be made.
+ * Ignores suspect replicas until the operator has read the pageserver's position. Their safekeepers count as not having responded. This
+ * matters just after the operator has started. A replica is suspect if it has a new term that begins before `baseline.owedLsn`, an LSN that
+ * is known to have been committed (see `unseenForkOf`). That term may have overwritten commits, and only a comparison with the pageserver
+ * can tell. If the replica were accepted before that comparison, its term would be added to the baseline. The term would then no longer
+ * look new, and the comparison would never be made.
  */
 function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
   const { baseline } = record.positions;
@@ -94,8 +94,8 @@ function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, 
   if (positions === undefined || doubted.length === 0) return observation;
   const reading = positions.read(timeline);
   if (reading !== undefined && reading.answer.kind !== 'Position') return observation;
-  // Reconcile again once the pageserver's position is known. If the position has arrived during this reconcile, it cannot be used yet: the
-  // comparison needs a position that was read before the replicas were.
+  // Reconcile again once the pageserver's position is known. A position that has arrived during this reconcile cannot be used yet: for the
+  // comparison, the pageserver must be read first, and the replicas afterwards.
   if (reading === undefined) positions.read(timeline, () => cluster.enqueue(record, 'user'));
   else cluster.enqueue(record, 'user');
   const answer = { kind: 'Unknown', problem: "its WAL has not been compared with the pageserver's yet" } as const;
@@ -185,8 +185,8 @@ async function checkJoin(
 }
 
 /**
- * Whether the pageserver's `position` lies inside a record of this WAL. A pageserver's position is always the end of a WAL record, so the
- * WAL and the pageserver then have different histories.
+ * Whether the pageserver's `position` lies inside a record of this WAL. If so, this WAL and the pageserver have different histories,
+ * because a pageserver's position is always the end of a record in its own history.
  */
 async function splitsRecord({ endLsn, readByte, segmentBytes }: SparseWal, position: Lsn): Promise<boolean> {
   return (

@@ -26,7 +26,7 @@ export async function checkPageserverHistory(
   const positions = cluster.pageservers?.positions;
   if (positions === undefined || ingested === undefined) return ingested;
   const { lowestLsn, highestLsn, shortfall } = ingested;
-  // Read the pageserver's position now, without waiting for the periodic read, if some WAL exists only in the pageserver's memory. A crash
+  // If some WAL exists only in the pageserver's memory, read the pageserver's position now, without waiting for the periodic read. A crash
   // of the pageserver would lose that WAL, and the safekeepers' statuses would not show the crash.
   const starts = answersOf(observation).map(({ status }) => status.timelineStartLsn);
   if (shortfall === undefined && dependsOnMemory(starts, ingested)) positions.read(timeline);
@@ -35,8 +35,8 @@ export async function checkPageserverHistory(
     answersOf(observation).flatMap(({ id, status }) => {
       const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, position) : undefined;
       // Once a rescue is planned (`shortfall` is set), check a replica only if its history may diverge before `baseline.endLsn`. WAL that
-      // diverges after that LSN needs no check here: it was written in a term that the baseline does not list, and the rescue's plan
-      // notices such a term by itself.
+      // diverges after that LSN needs no check here, because it was written in a term that the baseline does not list. The code that plans
+      // the rescue detects such terms.
       return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn)) ? id : [];
     });
   const open = [...new Set([lowestLsn, highestLsn])].filter((position) => replicasAt(position).length > 0);

@@ -22,7 +22,7 @@ export function judgeUpload({ cluster, record, timeline, observation }: Observed
   );
   return blocked(
     'PageserverHasLastCopy',
-    `The WAL from ${formatLsn(ingested.uploadedLsn)} to ${formatLsn(starts.reduce(minLsn))} exists only in the pageserver's memory. The pageserver has not uploaded that WAL yet. The replicas do not have it, because they were created again and begin where it ends. A restart of the pageserver would lose that WAL, and break the timeline.`,
+    `The WAL from ${formatLsn(ingested.uploadedLsn)} to ${formatLsn(starts.reduce(minLsn))} exists only in the pageserver's memory. The pageserver has not uploaded that WAL yet. The replicas were created again, and have only later WAL. A restart of the pageserver would lose that WAL, and break the timeline.`,
     undefined,
     { kind: 'NotUploaded' },
   );

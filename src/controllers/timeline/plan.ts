@@ -52,8 +52,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
-    // `placement` is the storage controller's answer about the timeline's members, which a rescue has asked for. Ignore that answer if its
-    // generation is lower than the baseline's, because the timeline was then migrated after that rescue.
+    // `placement` has the timeline's members as the storage controller reported them during a rescue. Ignore `placement` if its generation
+    // is lower than the baseline's, which means that the timeline has been migrated since.
     placement: (placement?.generation ?? 0) < (record.positions.baseline?.generation ?? 0) ? undefined : placement,
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,

@@ -27,7 +27,7 @@ export function isRepairForbidden({ settings, cluster }: ReconcileContext, plann
 }
 
 /**
- * Whether it is useless to wait for a restart of the pod to replace a sealed replica. Waiting is useless in two cases:
+ * A sealed replica is normally replaced when its pod restarts. Returns true if it is useless to wait for that restart. There are two cases:
  * - Nobody may restart the pod.
  * - The last restart has left the seal in place, and the operator will not restart the pod again soon.
  */
@@ -88,8 +88,8 @@ function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): bool
 }
 
 /**
- * The outcome if the pod of the bad replica (`id`) must not be restarted, because commits would stop meanwhile. That is the case if the
- * compute still streams to the bad replica, and another member that is needed for a majority gets no WAL. Otherwise undefined.
+ * Returns an outcome if restarting the pod of the bad replica (`id`) would stop commits; otherwise undefined. Commits would stop if the
+ * compute needs the bad replica for a majority: it still streams to that replica, while another member gets no WAL.
  */
 function heldByMember(
   context: Observed,

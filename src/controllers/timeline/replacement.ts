@@ -30,7 +30,7 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
   return {
     replaced: sortedIds(former),
     hasMoved: successors.every((status) => status !== undefined) || (isSame && hasMoved),
-    // If a compute is connected to the successors, its `neon.safekeepers` has been updated: the old value does not name the successors.
+    // A compute that is connected to all successors must have an updated `neon.safekeepers`, because the old value did not name them.
     computeHasList: successors.every((status) => (status?.computes ?? 0) > 0) || (isSame && computeHasList),
   };
 }
@@ -60,10 +60,9 @@ function learnMigration(
 }
 
 /**
- * The safekeepers from which the timeline has begun to migrate away. An earlier operator process may have begun a migration without storing
- * that fact, so the result also includes each former member whose successor is already a member. The computes may not know the new members
- * of such a migration yet. The operator therefore requests the migration again, which makes the storage controller send the new members to
- * the computes.
+ * The safekeepers from which the timeline has begun to migrate away. The result also includes each former member whose successor is already
+ * a member, because an earlier operator process may have begun that migration without storing the fact. In that case the computes may not
+ * know the new members yet. So the operator requests the migration again, which makes the storage controller notify the computes.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
@@ -104,8 +103,8 @@ export function replacementEntry(
 
 /**
  * The value of `neon.safekeepers` for the compute, built from the addresses that the safekeepers advertise. A safekeeper's address is known
- * only while a compute is connected to that safekeeper. If every known address consists of its safekeeper's host name and the same port, an
- * unknown address is assumed to follow that pattern. Otherwise the value has a placeholder for a person to fill in.
+ * only while a compute is connected to that safekeeper. An unknown address is guessed as `host name:port` if all known addresses have that
+ * form and use the same port. Otherwise the value has a placeholder for a person to fill in.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

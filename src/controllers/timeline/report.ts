@@ -44,13 +44,13 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before repeating a status write that the API server has refused. People see an outdated status meanwhile. The wait is
- * `each` ms times the number of timelines being worked on, so that the whole cluster repeats about one write a second. But the wait is
- * never shorter than `min` or longer than `max`.
+ * How long to wait before repeating a status write that the API server has refused. People see an outdated status meanwhile. The wait grows
+ * by `each` ms for every timeline that the operator is working on, so that the whole cluster repeats about one write a second. But the wait
+ * is never shorter than `min` or longer than `max`.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
-/** The parts of a status whose change causes an event. */
+/** The parts of a status that cause an event when they change. */
 interface Reported {
   readonly conditions?:
     | readonly { readonly type: string; readonly status: Condition['status']; readonly reason: string }[]
@@ -80,7 +80,10 @@ export class Reporter {
     await inventory.prune(context, judged, signal);
   }
 
-  /** Writes `problem` into the status of a SafekeeperTimeline that cannot be reconciled, or not yet. No replicas were read for it. */
+  /**
+   * Writes `problem` into the status of a SafekeeperTimeline that cannot be reconciled at present. The timeline's replicas have not been
+   * read.
+   */
   async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
     const { statusWriter, storable, clock } = this.options;
     const { status: before = {}, spec } = object;

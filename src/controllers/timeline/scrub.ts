@@ -12,7 +12,7 @@ import type { ReconcileContext } from './steps.ts';
 
 type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
 
-/** The most segments of a timeline that one periodic check compares. A safekeeper hashes that many in about half a second. */
+/** The maximum number of a timeline's segments to compare in one periodic check. A safekeeper hashes that many in about half a second. */
 const ROUND_SEGMENTS_MAX = 16;
 /** The time limit for comparing WAL between members. The timeline's reconcile waits for that comparison. */
 const TIMEOUT_MS = 20_000;
@@ -50,9 +50,8 @@ export async function scrub(
 }
 
 /**
- * Checks whether a replica that was marked as damaged is still damaged, although none of its WAL files seems to be missing any more.
- * Complete files do not prove that the damage is gone: the bad segment may have been uploaded, and all members then read that segment from
- * remote storage. Undefined if the check gets no response.
+ * Checks a damaged replica again once none of its WAL files seems to be missing. Complete files do not prove that the damage is gone: the
+ * bad segment may have been uploaded, and all members then read that segment from remote storage. Undefined if the check gets no response.
  */
 export async function recheckDamage(
   context: ReconcileContext,

@@ -3,9 +3,9 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { keyOf } from '../../kube/object.ts';
 
 /**
- * Sorts a timeline's objects by precedence; only the first one is used. An object that a person created comes before
- * the operator's, and then the oldest comes first. Objects that are being deleted are left out, because a finalizer may
- * hold them for long.
+ * Sorts a timeline's SafekeeperTimelines by precedence; only the first one is used. Objects that a person created come before those that
+ * the operator created. Within each group, the oldest comes first. Objects that are being deleted are left out, because a finalizer may
+ * delay their removal for a long time.
  */
 export function byPrecedence(objects: readonly SafekeeperTimeline[]): SafekeeperTimeline[] {
   const staying = objects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);

@@ -175,8 +175,9 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether the only change in the status is the state of the safekeeper `restarting`, whose pod a rescue is restarting. The status already
- * announces that restart, and so is not written again. Otherwise every restart would cost a write for each of the safekeeper's timelines.
+ * `restarting` is the safekeeper whose pod a rescue is restarting. Returns true if `status.rescue` and the states of all other replicas are
+ * unchanged. The status already announces that restart, and so is not written again. Otherwise every restart would cost a write for each of
+ * the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,

@@ -56,7 +56,10 @@ export interface Observed extends ReconcileContext {
   readonly readAtMs: number;
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
-  /** For each member whose replica a pod's restart has not repaired: whether the storage controller still assigns the timeline to it. */
+  /**
+   * The storage controller's answers about whether the timeline still belongs on a member. It is asked if a pod's restart has not repaired
+   * that member's replica.
+   */
   readonly ownership?: ReadonlyMap<SafekeeperId, OwnershipEvidence> | undefined;
 }
 
@@ -81,8 +84,8 @@ export interface Rescuing {
   /** The bookkeeping that the rescue stores in `status.internal`. Undefined leaves the stored value as it is. */
   readonly notes?: RescueNotes;
   /**
-   * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need a pod's restart. Other rescues then delay
-   * their restarts, so that one restart serves them all. `Resuming` means that a compute may be committing on the seeds already.
+   * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need to restart a pod. Other rescues then delay
+   * their own restarts, so that one restart serves them all. `Resuming` means that a compute may be committing on the seeds already.
    */
   readonly stage?: 'Preparing' | 'Resuming' | 'Running';
   /** The member whose pod is being restarted for the rescue. */
@@ -118,7 +121,7 @@ export interface Acted {
    */
   readonly pending?: {
     readonly kind: 'Pull' | 'Migrate';
-    /** Set if the pull may start before the status shows it. The status then shows it from the next reconcile on. */
+    /** Set if the pull may start before it appears in the status. The next reconcile then adds the pull to the status. */
     readonly isUnannounced?: boolean;
     start(): void;
     drop(): void;

@@ -42,8 +42,8 @@ export class UnmanagedObjects {
   }
 
   /**
-   * For each SafekeeperTimeline of this timeline that the operator does not use, writes the reason into the object's status. Returns the
-   * time in ms until the objects are checked again.
+   * Writes into each unused SafekeeperTimeline of this timeline why the operator does not use that object. Returns the time in ms until the
+   * objects are checked again.
    */
   async report(key: ObjectKey, signal: AbortSignal): Promise<number> {
     const objects = this.options.objects.byIndex('timeline', key);
@@ -60,7 +60,7 @@ export class UnmanagedObjects {
   /**
    * Whether the SafekeeperTimeline needs no reconcile yet, because the first scan of its cluster will enqueue the object anyway. Waiting
    * for the scan saves one reconcile for each object when the operator starts. If the scan takes long, the objects are enqueued before the
-   * scan ends, so that their statuses say that they wait for it.
+   * scan ends, so that their statuses can report the wait.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;

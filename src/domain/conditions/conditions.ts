@@ -44,7 +44,7 @@ export type Outcome =
       readonly isPlanned?: boolean;
       readonly repairCause?: RepairCause;
     })
-  /** Only a restart or a person can solve the problem. With `isRepairing` the operator restarts the pod itself, so no person is needed. */
+  /** Only a restart or a person can solve the problem. If `isRepairing` is set, the operator restarts the pod itself. */
   | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean; readonly repairCause?: RepairCause })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
   /** The timeline cannot go on under its id, and was given up. */
@@ -163,15 +163,15 @@ export function messageOf(outcome: Outcome): string {
   return verdictOf(outcome).message;
 }
 
-/** `2/3`: the number of witnesses, and of all members. */
+/** The value of the column REDUNDANCY. `2/3` means that two of the three members are witnesses. */
 export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'members' | 'replicas'>): string {
   const present = replicas.filter(isWitness).length;
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
 }
 
 /**
- * The value of the column REDUNDANCY when the replicas were not read. The earlier value is kept. But if a problem prevents reading the
- * replicas, their number is shown as unknown, as in `?/3`.
+ * The value of the column REDUNDANCY after a reconcile that did not read the replicas. Normally the column keeps its earlier value. If the
+ * outcome is a `Problem`, the number of witnesses becomes a question mark, as in `?/3`.
  */
 export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;

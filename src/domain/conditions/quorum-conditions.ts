@@ -41,8 +41,8 @@ export const COMMITS_WAITING: Condition = {
 };
 
 /**
- * The condition QuorumIntact. It is derived from the replicas' states, and not from what the operator plans to do, because a person can
- * make a recovery run even while the quorum is lost, by choosing its donor with the command `force-donor`. The replicas of a deleted
+ * The condition QuorumIntact. It is derived from the replicas' states, not from the operator's plan. A planned recovery does not prove that
+ * the quorum is intact, because the command `force-donor` starts a recovery even without a quorum. The replicas of a deleted
  * timeline do not count as lost.
  */
 export function quorumIntact({ members, replicas }: Judged): Condition {

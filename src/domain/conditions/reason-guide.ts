@@ -31,7 +31,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaUnreachable: {
     todo: 'Bring the safekeeper back: check its pod, its node, the network and its certificate.',
-    more: prose`The operator does not replace an unreachable safekeeper’s replicas, because its disk may be intact. If the disk is gone for good, ${link('give the safekeeper a new one', '../guides/dead-nodes.md')}.`,
+    more: prose`The operator does not replace an unreachable safekeeper’s replicas, because its disk may be intact. If the disk is gone for good, ${link('give the safekeeper a new disk', '../guides/dead-nodes.md')}.`,
   },
   GracePeriod: { todo: undefined },
   WaitingForWitnesses: {
@@ -88,11 +88,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Rescuing: {
     todo: 'Keep computes and pageservers running.',
-    more: prose`If the timeline is stalled, ${code('status.rescue')} has the problem and the next command, and ${link('Lost timelines', 'lost-timelines.md#refusals')} explains them.`,
+    more: prose`If Stalled is True, read ${code('status.rescue')}. That field says what is wrong, and which command to run next. The page ${link('Lost timelines', 'lost-timelines.md#refusals')} explains each case.`,
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: prose`No commit is known to be lost unless ${code('QuorumIntact')} is False, so do not use ${code('force-donor')}. If computes still commit, check the network between the operator and the safekeepers.`,
+    more: prose`Do not use ${code('force-donor')} unless ${code('QuorumIntact')} is False. Until then, nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',
@@ -100,11 +100,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Retired: {
     todo: 'Start no compute on this timeline.',
-    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. Without the object, the operator forgets that the timeline is retired, unless it is a branch that was retired because the WAL at its branch point was lost.`,
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon. If you delete the object earlier, the operator forgets that the timeline is retired. The only exception is a branch that was retired because the WAL at its branch point was lost.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object. That deletes no WAL.',
-    more: prose`If the operator has created this object, it removes the object by itself once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send ${DELETE_REPLICA} to that safekeeper.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object. The restart makes the safekeeper forget the deletion, and deleting the object makes the operator forget it. The replica is then restored, if a majority still has the timeline and the storage controller, if there is one, still lists it.`,
+    more: prose`If this object was created by the operator, the operator removes it as soon as no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send ${DELETE_REPLICA} to that safekeeper.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object. The restart makes the safekeeper forget the deletion, and deleting the object makes the operator forget it. The replica is then restored, provided that a majority of the members still has the timeline. If you use a storage controller, the controller must also still list the timeline.`,
   },
   BranchInDoubt: {
     todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
@@ -115,23 +115,23 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`All replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. The pageserver uploads within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
   },
   ReplicaHollow: {
-    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute sends the replica its missing WAL.`,
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute is sending the missing WAL.`,
     more: prose`With ${code('injectRestore')} the operator restarts the pod, which repairs the replica. Until the repair, the replica may vote in a compute’s election although it lacks WAL, and that can lose commits. The timeline’s message says whether the replica can vote. To keep computes from creating empty replicas in place of lost ones, make sure that their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
-    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does that for you because ${code('injectRestore')} is on.`,
     more: 'The restore container fetches a good copy, and moves the damaged replica to quarantine. If the message names remote storage, check that the safekeeper reaches that storage. Then replace the bad segment in the bucket, either with a healthy member’s file or with an earlier version that the bucket has kept.',
   },
   ReplicaCorrupt: {
-    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
-    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. The replica may also be an intact copy that the safekeeper has not loaded, because the request for that copy was interrupted. In that case a restart of the safekeeper loads the replica.',
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does that for you because ${code('injectRestore')} is on.`,
+    more: 'The restore container fetches a good copy, and moves the corrupt replica to quarantine. The replica may also be an intact copy that the safekeeper has not loaded, because a pull was interrupted. In that case a restart of the safekeeper loads the replica.',
   },
   GenerationConflict: {
-    todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
+    todo: prose`Finish or repeat the membership change, or set ${code('spec.members')} to the members that the replicas report.`,
   },
   ReplacedSafekeeperRuns: {
     todo: 'Stop that safekeeper now, and make sure that nothing starts it again.',
-    more: prose`If the replaced safekeeper should come back instead, remove its entry from ${code('spec.replace')} of the cluster. That is possible only while the timelines have not been copied to its successor yet.`,
+    more: prose`If the replaced safekeeper should come back instead, remove its entry from ${code('spec.replace')} of the cluster. That is possible only before the timelines are copied to the successor.`,
   },
   RecipientDiskFull: {
     todo: 'Free up space on the recipient’s disk, or enlarge its volume.',
@@ -141,8 +141,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
   },
   Duplicate: {
-    todo: 'Two objects name the same timeline or the same safekeepers, and the message names the one that is in charge. Delete the object that you do not want to keep.',
-    more: 'No timeline is deleted.',
+    todo: 'Delete one of the two objects that refer to the same timeline or the same safekeepers. The message says which object is in charge.',
+    more: 'Deleting an object deletes no timeline in Neon.',
   },
   InvalidSpec: {
     todo: 'Correct the field that the message names.',
@@ -160,7 +160,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: 'The ids cannot be changed. If one is wrong, delete the object and create it again.',
   },
   SafekeeperNotFound: {
-    todo: 'Add the safekeeper that the message names to the cluster.',
+    todo: 'Add the missing safekeeper to the SafekeeperCluster. The message gives its id.',
     more: prose`Even if that safekeeper is gone for good, first add it to the SafekeeperCluster, and then ${link('give it a successor', '../guides/replacing.md')}. You can instead set ${code('spec.members')} to a list without that safekeeper, but only if the compute already uses the safekeepers in that list. Otherwise the omitted safekeeper could have commits that the listed ones lack.`,
   },
   SafekeeperIdConflict: {
@@ -177,11 +177,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   DefinitionsOutdated: {
     todo: prose`Apply the CRDs (${code('crds/')}) of the same release as the operator.`,
-    more: 'Timelines are healed with the old CRDs too, but statuses have fewer fields, and a rescue can stall.',
+    more: 'Until then the operator still heals timelines, but statuses lack some fields, and a rescue can stall.',
   },
   BeingDeleted: {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
-    more: 'While a SafekeeperTimeline is being deleted, its timeline is still healed. While a SafekeeperCluster is being deleted, nothing is restored in that cluster. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
+    more: 'While a SafekeeperTimeline is being deleted, its timeline is still healed. While a SafekeeperCluster is being deleted, nothing is restored in that cluster. Deleting either object deletes no timeline in Neon. If the object was deleted by mistake, create it again afterwards.',
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: the leftover replicas only take disk space.',
@@ -208,7 +208,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`If you no longer have a storage controller, remove ${code('spec.storageController')}.`,
   },
   PageserverSilent: {
-    todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has the addresses of all of them and a token with the scope ${code('pageserverapi')}.`,
+    todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has all their addresses. Its token needs the scope ${code('pageserverapi')}.`,
     more: 'Recoveries go on meanwhile, but a rescue waits.',
   },
   PageserverStuck: {
@@ -225,7 +225,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecordsIncomplete: {
     todo: prose`Read the message, which says why the operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}.`,
-    more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and ${code('restore')} may know only old WAL positions, and so miss a rolled-back volume.`,
+    more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But the WAL positions in the ledger may be out of date. ${code('restore')} may therefore fail to notice a rolled-back volume, and so may the operator after a restart.`,
   },
   AnotherOperator: {
     todo: prose`Stop one of the two operators, or limit it to other namespaces with ${code('--namespace')}.`,

@@ -23,9 +23,9 @@ export const REASONS = {
   ReplicaSealed:
     'A replica is sealed, so that it does not vote. It is restored when its safekeeper restarts with the restore container.',
   ReplicaDetached: 'A member gets no WAL from the compute, or has not caught up with the compute.',
-  Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
+  Repairing: "The operator is restarting a safekeeper's pod, so that the restore container can replace a bad replica.",
   Restarting:
-    "The operator or a drain has stopped one safekeeper's pod, at a time when no timeline needed that safekeeper for its quorum.",
+    "The operator or a drain has stopped one safekeeper's pod. At that time every timeline had a quorum without that safekeeper.",
   Queued: 'Recovery waits until other copies have finished.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',
@@ -44,7 +44,7 @@ export const REASONS = {
   AllReplicasLost: 'No member has the timeline.',
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   Retired: 'The timeline cannot go on under its id, and was given up. It does not block maintenance.',
-  BranchInDoubt: 'This timeline is a branch that may begin in WAL that was given up. Its replicas are healed as usual.',
+  BranchInDoubt: 'This branch may depend on WAL that its parent has lost. The branch’s replicas are healed as usual.',
   PageserverHasLastCopy:
     'Some committed WAL exists only in the pageserver’s memory, so a restart of the pageserver would lose it.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it once had.',
@@ -61,29 +61,30 @@ export const REASONS = {
   BeingDeleted: 'The object is being deleted, and a finalizer keeps it from going away.',
   TimelineNotFound: 'No safekeeper has this timeline, and none was ever seen to have it.',
   SafekeeperNotFound: 'A member of the timeline is not among the safekeepers of its cluster.',
-  MembersUnknown: 'It is not known which safekeepers have the timeline.',
+  MembersUnknown: 'It is not known which safekeepers are the members of the timeline.',
   SafekeeperIdConflict: 'Two addresses report the same safekeeper id, or a safekeeper has changed its id.',
   SafekeeperIdZero:
     'A safekeeper has id 0. Computes that use membership generations do not count it toward the quorum.',
   CredentialsInvalid: 'A safekeeper refuses the token or certificate.',
   StormBrake:
-    'Too many safekeepers are unreachable, or several have lost too many replicas at once, so no recovery is started.',
+    'No recovery is started, because too many safekeepers are unreachable, or because several safekeepers have lost too many replicas at once.',
   InternalError: 'An unexpected error in the operator: please report it.',
   DefinitionsOutdated:
     'The CRDs on the API server are older than the operator, so the statuses that it writes lack some fields.',
   ObjectsRefused: 'The API server refuses to create SafekeeperTimelines. The timelines are healed all the same.',
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
-  PageserverSilent: 'A pageserver gives no usable response, so replicas are not compared with its position.',
+  PageserverSilent:
+    'A pageserver gives no usable response, so the operator cannot compare the replicas with that pageserver’s position.',
   PageserverStuck:
     'A pageserver has not read newly committed WAL for minutes. The replicas and the pageserver may have different histories of WAL.',
   TermAheadOfClock:
-    "Recoveries derive terms from the time of day, and a timeline's term lies in the future by the operator's clock. Until the clock catches up, two simultaneous recoveries may get the same term.",
+    "A timeline's term is ahead of the operator's clock (recoveries derive their terms from the time of day). Until the clock catches up, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals:
     'Safekeepers have seals of timelines that the operator does not know. No compute can start on those timelines.',
   ReplicaRecreated:
-    'A compute has created a lost replica again, empty. That replica could vote before it had its WAL back.',
-  RecordsIncomplete: 'The operator cannot store the last known positions of all timelines.',
+    'A compute has created an empty replica in place of a lost one. The new replica was able to vote while it still lacked its WAL.',
+  RecordsIncomplete: 'The operator cannot store the last known WAL positions of some or all timelines.',
   AnotherOperator: 'Another operator manages the same cluster.',
   RecoveryDisabled: 'Recovery is disabled in the spec.',
   Paused: 'Recovery is paused.',

@@ -17,8 +17,8 @@ import {
 } from './history.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './ingested.ts';
 
-// The baseline, which is what the operator stores of a timeline's history, and how it changes when Neon goes on with
-// another history ("One history" in docs/internals/histories.md).
+// The baseline is what the operator stores of a timeline's history. This file updates the baseline when Neon switches to another history
+// ("One history" in docs/internals/histories.md).
 
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
@@ -34,7 +34,7 @@ export interface Baseline extends History {
   readonly generation: Generation;
   /** Wall time at which the operator last read the replicas and found no commit after `endLsn`; 0 when that is not known. */
   readonly readAtMs: number;
-  /** The id of the last rescue. That rescue chose this history. */
+  /** The id of the last rescue, which chose this history. */
   readonly rescue?: string | undefined;
   /**
    * Set if Neon has switched to this history by itself, without a rescue. The value is the number of bytes of the previous history's
@@ -53,7 +53,7 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * Set when a person chooses between two histories in a rescue: the LSN at which the two diverged. Only the latest choice is stored. Every
+   * The LSN at which two histories diverged. Set when a person chooses between them in a rescue. Only the latest choice is stored. Every
    * other history that diverges at or before this LSN counts as given up.
    */
   readonly decidedLsn?: Lsn | undefined;
@@ -69,9 +69,9 @@ export interface Baseline extends History {
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
-   * A committed LSN after `endLsn` that no reported replica reaches, such as the pageserver's position. It is stored while some members are
-   * unreachable or have lost their replica, so that their WAL can be compared with it if they return with a replica. Cleared once a replica
-   * reaches the LSN, unless that replica may have other WAL there.
+   * An LSN after `endLsn` that is known to be committed, although no reported replica reaches it. The pageserver's position is an example.
+   * The LSN is stored while some members are unreachable or have lost their replica. If such a member returns with a replica, the operator
+   * compares that replica with this LSN. Cleared once a replica reaches the LSN, unless that replica may have other WAL there.
    */
   readonly owedLsn?: Lsn | undefined;
   /**
@@ -80,8 +80,8 @@ export interface Baseline extends History {
    */
   readonly replacedSpan?: ReplacedSpan | undefined;
   /**
-   * Only in a tenant with several shards: every shard has uploaded the same WAL up to this LSN. No crash takes a shard back before it, so
-   * a branch that begins here cannot mix two histories.
+   * Only in a tenant with several shards: every shard has uploaded the same WAL up to this LSN. A crash cannot take a shard back to an
+   * earlier LSN, so a branch that begins here cannot mix two histories.
    */
   readonly shardsAgreeLsn?: Lsn | undefined;
   /**
@@ -95,14 +95,14 @@ export interface ReplacedSpan {
   /** The LSN at which the old and the new history diverge. */
   readonly fromLsn: Lsn;
   /**
-   * The highest commit that the baseline had before it was replaced, and the wall time at which that commit was first
-   * read (0 if unknown).
+   * `untilLsn` is the highest commit of the old baseline. `untilMs` is the wall time at which the operator first read that commit (0 if
+   * unknown).
    */
   readonly untilLsn: Lsn;
   readonly untilMs: number;
 }
 
-/** Whether two histories have commits: on different replicas, or joined in the pageserver. */
+/** Whether the timeline has commits of two histories. Either the replicas differ, or the pageserver has joined the two. */
 export function hasTwoHistories(
   baseline: { readonly conflict?: unknown; readonly joinedLsn?: unknown } | undefined,
 ): boolean {
@@ -135,9 +135,9 @@ export function withFurtherMembers(
 }
 
 /**
- * Returns the baseline of the history whose WAL the pageserver is reading. Neon may have abandoned the stored history: a compute has begun
- * the timeline again on empty replicas, or the pageserver has read WAL that contradicts the baseline. Neither can be undone, so the
- * baseline then has to switch to the new history.
+ * Returns the baseline of the history whose WAL the pageserver is reading. The baseline switches to a new history if a compute has begun
+ * the timeline again on empty replicas, or if the pageserver has read WAL that contradicts the stored baseline. Neither event can be
+ * undone.
  */
 export function followPageserver(
   known: Baseline | undefined,
@@ -154,7 +154,7 @@ export function followPageserver(
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
   // A log that begins after the baseline's start usually means that a compute has begun the timeline again, so the baseline switches to
   // that log's history. But ignore the log if the pageserver is known to have different WAL: a crash may have taken the pageserver back to
-  // the history from before the new beginning.
+  // the old history.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
@@ -188,9 +188,9 @@ export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline,
  * replica that agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log`
  * diverges, because both histories have the commits before that LSN.
  *
- * `log` may contain the pageserver's last commit too, if a compute was elected again on an old disk and has sent its WAL a second time. The
- * compute can go on only in the later of its two terms. So `log` is then ignored only if its last term is not later than the other
- * replica's.
+ * `log` may contain the pageserver's last commit too, if a compute was elected again on an old disk and has sent its WAL a second time.
+ * That compute has then written in two terms, and can go on only in the later one. So in this case `log` is not ignored if its last term is
+ * later than the other replica's.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -205,8 +205,8 @@ function isSuperseded(
 /**
  * Notes in the baseline that commits were lost before the operator first saw the timeline. Say that a compute began the timeline again on
  * empty replicas at 0/300, and the operator made its first baseline from those replicas. Then an old disk returns, whose WAL begins at
- * 0/100 and ends at 0/400. Only that disk has the lost commits after 0/300. Without the note, the operator would repair the disk's replica
- * as if it merely lagged.
+ * 0/100 and ends at 0/400. Its commits after 0/300 are missing from all other replicas. Without the note, the operator would repair the
+ * disk's replica as if it merely lagged.
  */
 export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
   if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
@@ -268,15 +268,15 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 }
 
 /**
- * Updates `replacedEndLsn`, which says up to where remote storage may have WAL of a history that was given up. The field stays set after a
- * person has accepted the loss, because that history's segments stay in remote storage. `givenUpLsn` is the end of any uploaded WAL that a
- * running rescue gives up.
+ * Updates `replacedEndLsn`. Up to that LSN, remote storage may have WAL of a history that was given up. The field stays set after a person
+ * has accepted the loss, because that history's segments stay in remote storage. `givenUpLsn` is the end of any uploaded WAL that a running
+ * rescue gives up.
  */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // WAL that a person has given up makes remote storage untrustworthy only if that WAL includes the end of a segment, because a segment is
-  // uploaded as a whole only once it is full. Distrusting remote storage without need would keep a later rescue from using the WAL there.
+  // A segment is uploaded as a whole only once it is full. So when a person gives up WAL, distrust remote storage only if that WAL includes
+  // the end of a segment. Distrusting remote storage without need would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -305,8 +305,8 @@ export function withReplacedSpan(before: Baseline | undefined, next: Baseline): 
 }
 
 /**
- * Wall time at which the operator first saw the baseline's highest commit. The baseline has no field for that time, but its fingerprint has
- * the time if the fingerprint ends at that commit. Otherwise the time of the operator's last read is returned.
+ * Wall time at which the operator first saw the baseline's highest commit. The baseline has no field for that time, so the fingerprint's
+ * time is used if the fingerprint ends at that commit. Otherwise the time of the operator's last read is used.
  */
 export function lastCommitSeenMs({ fingerprint, endLsn, readAtMs }: Baseline): number {
   return fingerprint?.lsn === endLsn ? fingerprint.readAtMs : readAtMs;

@@ -12,7 +12,7 @@ export interface JoinProbe {
   readonly timeAt: (position: Lsn) => Promise<bigint | undefined>;
   /** Whether the replica has the pageserver's commit that ends at `position`, and where the replica's commit begins. */
   readonly hasCommit: (position: Lsn) => Promise<{ readonly continuity: Continuity; readonly lsn: Lsn }>;
-  /** Whether it is proven that the replica's record that ends at `position` is no commit. */
+  /** Checks the replica's record that ends at `position`. True only if that record is proven not to be a commit. */
   readonly endsWithoutCommit: (position: Lsn) => Promise<boolean>;
   /** The time of the replica's last commit between two record boundaries; undefined if none is found. */
   readonly replicaTimeBetween: (fromLsn: Lsn, untilLsn: Lsn) => Promise<bigint | undefined>;
@@ -45,8 +45,8 @@ export async function searchJoin(
 }
 
 /**
- * Checks one fork for a join. `position` is the pageserver's position. If the pageserver has only the replica's history, then both have the
- * same first commit after `forkLsn`. So there is a join in two cases:
+ * Checks one fork for a join. `position` is the pageserver's position. Without a join, the pageserver and the replica have the same first
+ * commit after `forkLsn`. So there is a join in two cases:
  * - The replica lacks the pageserver's first commit, which must then be from the old history. The result's `lsn` is the end of that commit.
  * - The replica has an earlier commit after the fork, which the pageserver lacks. The result's `lsn` is `forkLsn`.
  */
@@ -56,8 +56,9 @@ async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<
   const first = await probe.hasCommit(firstLsn);
   if (first.continuity === 'Unknown') return { kind: 'Unknown' };
   if (first.continuity === 'No') return { kind: 'Joined', forkLsn, lsn: firstLsn };
-  // The replica has the pageserver's first commit, so the pageserver has read no commit of an old history after the fork. But it may have
-  // read other records of an old history. If the replica has a commit in place of those records, the pageserver has skipped that commit.
+  // The pageserver's first commit after the fork is on the replica too, so the pageserver has read no commit of an old history there. But
+  // the pageserver may have read other records of an old history. If the replica has a commit in place of those records, the pageserver has
+  // skipped that commit.
   const skippedUs = await probe.replicaTimeBetween(forkLsn, first.lsn);
   const isSkipped = skippedUs !== undefined && skippedUs > ((await probe.timeAt(alignDown(forkLsn))) ?? 0n);
   return isSkipped ? { kind: 'Joined', forkLsn, lsn: forkLsn } : { kind: 'OneHistory' };

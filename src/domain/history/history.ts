@@ -81,8 +81,8 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * A point at which two logs diverge. Both logs have committed WAL after that point, `lsn`. `own` and `other` each describe one log:
- * `own.term` wrote the log's first record after the fork, and `own.lsn` is where the log's commits end. The same goes for `other`.
+ * Two logs that diverge at `lsn`, and that both have commits after that LSN. `own` and `other` each describe one log: `own.term` wrote the
+ * log's first record after the fork, and `own.lsn` is where the log's commits end. The same goes for `other`.
  */
 export interface Fork {
   readonly lsn: Lsn;
@@ -112,9 +112,10 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * The fork for this case: a compute has begun the timeline again on an empty replica (`log`), while the original history also went on. The
- * two diverge at the LSN at which the log begins. Undefined unless both have commits after that LSN. In the result, `own` describes the
- * history, and `other` the log. The two may have the same term, because a compute on empty replicas counts its terms from 1 again.
+ * Finds the fork if a compute has begun the timeline again on an empty replica (`log`), while the original history also went on. The log
+ * and the history diverge at the LSN at which the log begins. Undefined unless both have commits after that LSN. In the result, `own`
+ * describes the history, and `other` the log. The two may have the same term, because a compute on empty replicas counts its terms from 1
+ * again.
  */
 export function forkAtBeginning(history: History, log: Log): Fork | undefined {
   const [lsn, endLsn] = [beginOf(log), minLsn(log.commitLsn, log.flushLsn)];
@@ -186,8 +187,8 @@ export function beginsLater(log: Log, { startLsn }: Pick<History, 'startLsn'>): 
 }
 
 /**
- * Whether the log begins before the history does, and so dates from before a compute or a rescue began the timeline
- * again.
+ * Whether the log begins before the history does. If so, a compute or a rescue has begun the timeline again, and the log is older than that
+ * new beginning.
  */
 export function beginsEarlier(log: Log, { startLsn }: History): boolean {
   const first = log.termHistory?.[0];
@@ -228,7 +229,8 @@ function beginOf({ termHistory }: Log): Lsn {
  * The rebuilt replica then reports only term 7, from 0/100. This function replaces that first entry with the terms that `history` has for
  * the same WAL.
  *
- * A log counts as rebuilt if its first term is at least the last term of `history`, and its next term is high enough to come from a fence.
+ * A log counts as rebuilt if its first term is at least the last term of `history`, and its next term is so high that a fence could have
+ * set it.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;

@@ -16,13 +16,13 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * What the operator knew when it found that all replicas are behind the pageserver. Kept as long as the rescue plan for that loss is
-   * stored.
+   * Set once the operator finds that all replicas are behind the pageserver, and describes that moment. Kept as long as the resulting
+   * rescue plan is stored.
    */
   readonly shortfall?: Shortfall | undefined;
   /**
-   * Set to a shard's position if, on the replicas with the baseline's history, that LSN lies in the middle of a WAL record. A shard's
-   * position is always at a record boundary, so the shard must then have another history.
+   * A shard's position that lies in the middle of a WAL record of the baseline's history, as read from the replicas. A shard always stops
+   * at a record boundary, so this shard must have another history.
    */
   readonly withinRecordLsn?: Lsn | undefined;
 }
@@ -48,9 +48,9 @@ export interface BranchPoint {
 
 /**
  * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
- * pageserver is now reading the log's history. Usually the WAL that the pageserver read earlier belongs to that history too, because a
- * pageserver can continue only in a log that has a record beginning exactly at the pageserver's position. Another history can have such a
- * record by chance, and joined.ts deals with that case.
+ * pageserver is now reading the log's history. The pageserver's earlier WAL usually belongs to that history too. The reason is that a
+ * pageserver can read from a log only if one of the log's records begins exactly at the pageserver's position. Another history can have
+ * such a record by chance, and joined.ts deals with that case.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

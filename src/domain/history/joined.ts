@@ -14,9 +14,9 @@ import type { Ingested } from './ingested.ts';
 const SEARCHED_ELECTIONS_MAX = 4;
 
 /**
- * The LSNs at which to search for a join, lowest first. At each of them, the log may diverge from an old history that the pageserver had
- * already read past that LSN (0/300 in the example above). A search is needed because the pageserver's last commit matches the log even
- * after a join. Empty if nothing suggests that the log has replaced another history.
+ * The LSNs at which to search for a join, lowest first. Each is an LSN at which the log may diverge from an old history (0/300 in the
+ * example above). The pageserver may have read that old history beyond this LSN. A search is needed because the pageserver's last commit
+ * matches the log even after a join. Empty if nothing suggests that the log has replaced another history.
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
@@ -56,9 +56,9 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * The start of the term that wrote the WAL of the baseline's fingerprint, if the operator has tried to check that fingerprint on the log,
- * and could not. The safekeeper may have removed that WAL, for example. The log may then diverge at the start of that term: rolled-back
- * replicas can elect a second compute in the same term, and only the fingerprint would reveal that.
+ * Returns a possible fork if the operator has tried in vain to check the baseline's fingerprint on the log. That happens, for example, if
+ * the safekeeper has removed the fingerprinted WAL. The result is the start of the term that wrote that WAL. Rolled-back replicas can elect
+ * a second compute in the same term, and only the fingerprint would have revealed that.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;
@@ -68,8 +68,8 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * The LSNs at which the log may diverge from an old history, as far as the baseline still shows them after it has switched to the log's
- * history. Two histories always diverge at the start of a term, so the LSNs are looked up in the log's term history.
+ * The LSNs at which the log may diverge from an old history. They are derived from what the baseline still stores of that old history after
+ * switching to the log's history. Two histories always diverge at the start of a term, so the LSNs are looked up in the log's term history.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);

@@ -8,9 +8,9 @@ import { latestOf, type Relation, relate } from './history.ts';
 // ("Old horizons" in docs/internals/rescue.md).
 
 /**
- * After a rescue, sets each `peer_horizon_lsn` in the observation to 0 if no replica of the rescued history reaches it. Such a value may
- * refer to the WAL that the rescue gave up. Even a new replica can report an old value, because safekeepers pass the value to each other
- * through the storage broker, and one of them may have a disk from before the rescue.
+ * After a rescue, looks for values of `peer_horizon_lsn` that no replica of the rescued history reaches, and sets them to 0 in the
+ * observation. Such a value may refer to the WAL that the rescue gave up. Even a new replica can report an old value, because safekeepers
+ * pass the value to each other through the storage broker, and one of them may have a disk from before the rescue.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
@@ -53,7 +53,10 @@ export function withOldHorizons(baseline: Baseline, statuses: readonly ReplicaSt
   return oldHorizonLsn > baseline.endLsn ? { ...baseline, oldHorizonLsn } : baseline;
 }
 
-/** How far the WAL reaches on those replicas that still have a history which a person has given up; 0 if there is none. */
+/**
+ * Some replicas may still have a history that a person has given up. Returns the furthest end of their WAL, or 0 if there is no such
+ * replica.
+ */
 export function givenUpEnd(baseline: Baseline, statuses: readonly ReplicaStatus[]): Lsn {
   const isGivenUp = ({ kind, sharedLsn }: Relation) =>
     kind === 'Other' && sharedLsn <= (baseline.decidedLsn ?? INVALID_LSN);

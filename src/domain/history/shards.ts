@@ -5,9 +5,9 @@ import type { Ingested } from './ingested.ts';
 // Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
- * Says why it is uncertain at which LSN a person should begin the new branch that replaces a timeline. A compute may have started on
- * outdated replicas without the operator seeing it, and only some shards may have read that compute's WAL. `laterLsn` is where the branch
- * could begin if no such compute has run.
+ * When a person replaces a timeline with a new branch, the right branch point may be uncertain. This type says why. A compute may have
+ * started on outdated replicas without the operator seeing it, and only some shards may have read that compute's WAL. `laterLsn` is where
+ * the branch could begin if no such compute has run.
  * - `Earlier`: the advised branch begins at `lsn`, before `laterLsn`, so that it leaves out any WAL of such a compute.
  * - `Unproven`: the operator has never seen the shards agree, so it knows no safe LSN, nor which computes have started. A person has to
  *   choose the LSN, because a branch at `laterLsn` may mix two histories.

@@ -69,7 +69,10 @@ export function hasWindow(status: ReplicaStatus, { fromLsn, lsn: endLsn }: WalWi
   return hasWal(status) && status.timelineStartLsn <= fromLsn && endLsn <= status.flushLsn;
 }
 
-/** The replica's fingerprints that differ from the baseline's or a peer's, although the WAL in their range was written in the same term. */
+/**
+ * Returns those fingerprints of the replica that contradict the baseline or a peer. A difference counts only if both sides say that the
+ * same term wrote the hashed WAL.
+ */
 export function disputedWindows(baseline: Baseline | undefined, { status }: Holder, all: readonly Holder[]) {
   return (status.fingerprints ?? []).filter((own) => {
     const writer = writerOf(status, own.lsn);
@@ -83,8 +86,8 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether a replica whose WAL differs from its peers' WAL is damaged, rather than having a second history. This test is used when the
- * checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
+ * If a replica's WAL differs from its peers' WAL, the cause is either damage or a second history. Returns true for damage. This test is
+ * used when the checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
  * - At least two other replicas have the same digest, and that digest does not contradict the baseline.
  * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. For a second history,
  *   another compute must then have been elected in that same term, which is possible only if a majority has forgotten its votes.

@@ -13,7 +13,7 @@ export interface AcceptedRepair {
 }
 
 /**
- * The most seeds (new replicas without WAL, for a rescue) that one restart creates. Each takes up to 500 bytes of the
+ * The maximum number of seeds (new replicas without WAL, for a rescue) that one restart creates. Each seed takes up to 500 bytes of the
  * pod's annotation.
  */
 const SEEDS_MAX = 250;
@@ -42,8 +42,8 @@ export function findRepairs(
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
   const bringsQuorum = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
-  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart. After the restart, `restore` may replace any
-  // replica on that safekeeper.
+  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart. All timelines count, because `restore` runs in
+  // the restart, and might replace any replica on that safekeeper.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
   const wanted = new Set([
@@ -78,7 +78,7 @@ export function findRepairs(
   );
 }
 
-/** Safekeepers that a person has given up for a rescue that is under way. */
+/** Safekeepers that a person has declared gone for good, in any rescue that is under way. */
 export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
   const ids: SafekeeperId[] = [];
   for (const { verdict } of records) if (verdict?.gone !== undefined) ids.push(...verdict.gone);
@@ -101,16 +101,17 @@ function isOnlyBadMember(
 
 /**
  * Whether safekeeper `id` may be restarted for the timeline's own rescue, even though the quorum needs `id`. There are two such cases:
- * - The rescue has given up another member. Waiting for enough other members would then never end.
- * - The restart creates a seed (a new replica without WAL). That cannot lose a commit, because a seed never replaces later WAL.
+ * - The rescue has given up another member. That member will not return, so the quorum would never stop needing `id`.
+ * - The restart creates a seed (a new replica without WAL). No commit can be lost, because a seed never replaces a replica that has
+ *   usable WAL after the seed's LSN.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
 /**
- * Whether safekeeper `id` has an intact replica or the best remaining one, and nobody has decided on a rescue yet. After a lost quorum that
- * safekeeper must not stop, because a compute could then be elected by replicas that all lack commits.
+ * Whether safekeeper `id` has an intact replica or the best remaining one, and nobody has decided on a rescue yet. If the quorum is lost,
+ * that safekeeper must not stop: the other replicas might all lack commits, and could still elect a compute.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
@@ -120,11 +121,12 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether safekeeper `survivor` may be restarted for the rescue of another timeline, before anybody has decided on this timeline's rescue.
- * - If a person could begin this rescue now, a hollow or empty replica forbids the restart in two cases: a compute could be elected with
- *   that replica's vote while `survivor` is down, or a compute could be committing on that replica and `survivor` right now.
- * - If this rescue cannot begin now, the decision may never come, so the other timeline cannot always wait for it. The restart is then
- *   allowed, but only if it brings the other timeline's quorum back.
+ * Whether safekeeper `survivor` may be restarted for the rescue of another timeline. This timeline needs a rescue too, but nobody has
+ * decided on one yet.
+ * - If a person could begin this timeline's rescue now, the restart is allowed unless a hollow or empty replica makes it unsafe. Such a
+ *   replica might help to elect a compute while `survivor` is down. Or a compute might be committing on that replica and `survivor` now.
+ * - If this timeline's rescue cannot begin now, the restart is allowed only if it brings back the other timeline's quorum. A timeline
+ *   without a quorum should not wait for a decision that may never come.
  */
 function maySurvivorStop(
   { verdict }: JudgedTimeline,
@@ -210,9 +212,11 @@ export function isRepairBlocked(
 }
 
 /**
- * Whether one safekeeper could be stopped without a risk, provided that a person first stops the computes of all timelines that lack a
- * replica. Without a compute there is no election, so a hollow replica cannot vote. The result is false while any timeline has lost its
- * quorum. That timeline's compute must not be stopped, because it may have the last copy of commits.
+ * Whether one safekeeper could be stopped safely, provided that a person first stops the computes of all timelines that lack a replica.
+ * Without a compute there is no election, so a hollow replica cannot vote.
+ *
+ * The result is false if any timeline has lost its quorum. The compute of such a timeline may have the last copy of some commits, and so
+ * must not be stopped.
  */
 export function isSafeWithoutComputes(
   records: readonly JudgedTimeline[],

@@ -3,8 +3,8 @@ import { areMajority } from '../membership.ts';
 import type { JudgedTimeline } from './timeline-verdict.ts';
 
 /**
- * The safekeepers that rescues may restart at the same time; empty if they have to go one after another. `records` must be
- * all timelines of the cluster.
+ * The safekeepers that may be restarted together for rescues. Empty if they have to be restarted one after another. `records` must be all
+ * timelines of the cluster.
  */
 export function findRestartGroup(records: readonly JudgedTimeline[]): SafekeeperId[] {
   const group = sortedIds(

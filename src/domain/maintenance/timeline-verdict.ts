@@ -30,7 +30,10 @@ export interface TimelineVerdict {
   readonly broken?: Ids | undefined;
   /** Whether the timeline was deleted or never existed, so that it needs no safekeeper. */
   readonly isObsolete: boolean;
-  /** Whether the timeline is certainly deleted: the storage controller has said so, or only a minority still has it. */
+  /**
+   * Whether the timeline is certainly deleted, but some replicas are left over. The deletion is certain if the storage controller has
+   * reported it, or if at most a minority of the members can still have a replica.
+   */
   readonly isLeftover?: boolean;
   /** Whether the pageserver has joined two histories of WAL, and may still have the corrupt data. */
   readonly hasJoinedData?: boolean | undefined;
@@ -54,7 +57,7 @@ export interface TimelineVerdict {
   readonly acceptedLoss?: string | undefined;
   /**
    * The id of a person's decision to accept lost commits, while that decision is being carried out. The id stays set even while the member
-   * to be repaired is unreachable. This is the only decision that the pod's roster may pass on to `restore` for this timeline.
+   * to be repaired is unreachable. The pod's roster must not pass any other decision for this timeline to `restore`.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -68,8 +71,9 @@ export interface TimelineVerdict {
   /** The id of a rescue of this timeline's ancestor. Set only if that rescue has given up the WAL at this timeline's branch point. */
   readonly lostWith?: string | undefined;
   /**
-   * The stage of the timeline's rescue, if one is under way. `Preparing` means that the rescue will soon need a pod's restart, and
-   * `Resuming` that a compute may be committing on the seeds already.
+   * The stage of the timeline's rescue, if one is under way.
+   * - `Preparing`: the rescue will soon need to restart a pod.
+   * - `Resuming`: a compute may already be committing on the seeds.
    */
   readonly rescue?: 'Preparing' | 'Resuming' | 'Running' | undefined;
   /** Whether the command `rescue` could begin a rescue now. */

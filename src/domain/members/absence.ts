@@ -61,8 +61,8 @@ export function judgeNeverComplete(
 }
 
 /**
- * Whether a deleted timeline is still being removed from the safekeepers. That needs no warning, because branches come
- * and go all the time. `sinceMs` is when the deletion was first seen, and `isWarned` says whether a leftover replica
+ * Whether a deleted timeline is still being removed from the safekeepers. That needs no warning, because deleting a branch
+ * is routine. `sinceMs` is when the deletion was first seen, and `isWarned` says whether a leftover replica
  * has already been reported.
  */
 export function isDisappearing(
@@ -108,8 +108,9 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline, if there is one. The storage controller is then asked whether the timeline was deleted. Being
-   * absent from the controller's list does not prove a deletion, because that list has only the timelines that the controller manages.
+   * A safekeeper that still has the timeline, if there is one. In that case the operator asks the storage controller explicitly whether the
+   * timeline was deleted. It is not enough that the controller's list lacks the timeline, because the controller lists only the timelines
+   * that it manages.
    */
   readonly holder: SafekeeperId | undefined;
   /** Use only responses that the storage controller gave after this time. */
@@ -134,7 +135,7 @@ export function deletionQuery(
   const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
   if (deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return undefined;
   const sinceMs = Math.min(nowMs, firstLossMs(past));
-  // Do not ask about a new timeline: the controller does not list one that is still being created, so it would look
+  // Do not ask about a new timeline. The controller does not list a timeline that is still being created, so such a timeline would look
   // deleted.
   const isOld =
     lacking.some((id) => holders.includes(id)) ||

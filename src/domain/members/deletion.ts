@@ -71,7 +71,7 @@ export function withTombstones(
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
-  // While no replica responds, the last configuration that was seen names the members.
+  // While no replica responds, take the members from the last known configuration.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
   // A member may respond "deleted" merely because an earlier migration excluded that member. Assume so only if no other member responds

@@ -34,7 +34,7 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
     return { kind: 'Members', members };
   const third =
     declared.length === 2
-      ? ' If the timeline has only ever had these two members, name a third, and add that safekeeper to neon.safekeepers once it has its copy.'
+      ? ' If the timeline has only ever had these two members, name a third. Wait until the timeline is copied to that safekeeper, and then add the safekeeper to the compute’s setting neon.safekeepers.'
       : '';
   const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
   if (cluster === undefined) return { kind: 'MembersUnsure', members, message };
@@ -69,7 +69,7 @@ function contradiction(
         : `later WAL, up to ${formatLsn(active.status.flushLsn)}`;
     return {
       kind: 'MembersUnknown',
-      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Name the safekeepers that the compute uses instead.`,
+      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Name the safekeepers that the compute uses, in place of that list.`,
       remedy: 'CorrectMembers',
       ahead: active.status.computes > 0 ? undefined : active.id,
     };
@@ -114,8 +114,8 @@ function fromCompute(
 }
 
 /**
- * Takes the members from the last time at which the timeline had all its replicas. That list stays valid when safekeepers are added to the
- * cluster, unless a safekeeper outside the list has the timeline.
+ * Returns the members that the timeline had when it was last seen with all its replicas. Adding safekeepers to the cluster does not change
+ * that list. The list is not used if a safekeeper outside it has the timeline.
  */
 function fromMemory(
   { lastWhole = [], unlisted = [], cluster, replacements }: MemberSources,
@@ -123,8 +123,8 @@ function fromMemory(
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
   const members = plainMembers(lastWhole);
-  // If only one or two members were seen, there may really be three. The third member may have lost its replica before it was added to the
-  // SafekeeperCluster, so that the operator never saw it with the timeline.
+  // If only one or two members were seen, there may really be three. The third member may have been added to the SafekeeperCluster only
+  // after losing its replica. The operator would then never have seen the timeline on that member.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {

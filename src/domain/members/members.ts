@@ -24,13 +24,16 @@ export interface MemberSources {
   readonly isReseeded?: boolean;
   /** The members as the storage controller stores them, if a rescue has asked for them. They are used only while `isReseeded` is set. */
   readonly placement?: Placement | undefined;
-  /** Whether a person has given the safekeeper up in `spec.replace`. A rescue does not wait for such a former member. */
+  /** Whether `spec.replace` says that the safekeeper is gone for good. A rescue does not wait for such a former member. */
   readonly isReplaced?: (id: SafekeeperId) => boolean;
-  /** The members at the last time when all of them had the timeline. Empty if the operator has never seen that. */
+  /**
+   * The list of members from the last time that every member had a replica. Empty if the operator has never seen every member with a
+   * replica.
+   */
   readonly lastWhole?: readonly SafekeeperId[];
-  /** Safekeepers that list the timeline, or have had it at any time since it last had all its replicas. */
+  /** Safekeepers that list the timeline now, or have had a replica at any time since the timeline last had all its replicas. */
   readonly listedBy?: readonly SafekeeperId[];
-  /** Safekeepers that have not listed their timelines yet. Each may have this one. */
+  /** Safekeepers that have not listed their timelines yet. Any of them might have this timeline. */
   readonly unlisted?: readonly SafekeeperId[];
   /** Safekeepers that are gone for good, and their successors. */
   readonly replacements?: Replacements;
@@ -64,8 +67,8 @@ export interface Members {
    */
   readonly former?: readonly SafekeeperId[];
   /**
-   * The successors of those members that are named in `spec.replace`, but still run. Such a successor counts as a member whenever the
-   * safekeeper that it replaces does not respond.
+   * The successors of members that are named in `spec.replace` but are still running. While such a member does not respond, its successor
+   * counts as a member.
    */
   readonly successors?: readonly SafekeeperId[];
 }

@@ -51,9 +51,9 @@ export function outdatedMembers(
 }
 
 /**
- * The membership configuration that the operator should now send to members that have lacked it for the whole grace period. The operator
- * does that only in the mode `Automatic`. A configuration is valid even if only one member has it, because the storage controller stores
- * each configuration before it tells any safekeeper.
+ * Returns the newest membership configuration if some members have lacked it for the whole grace period. The operator then sends it to
+ * those members, but only in the mode `Automatic`. A configuration is valid even if only one member has it, because the storage controller
+ * stores each configuration before telling any safekeeper.
  *
  * Sending the configuration matters in two cases. First, the members that received a final configuration may lose their disks. No commit
  * then succeeds until the remaining members have that configuration too. Second, the storage controller continues an interrupted migration
@@ -120,7 +120,7 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
   );
 }
 
-/** The plan that reports an unfinished change of members: which safekeepers it is about, and since when. */
+/** The plan that reports an unfinished change of members. Its message names the old and new members, and when progress stopped. */
 function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
   const cause = { kind: 'ChangeUnfinished', target: added } as const;

@@ -8,7 +8,7 @@ import type { Replacements } from './replacement.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 
 /**
- * The most migrations that run at once. Running several at once saves time: if a member is dead, each migration takes 8 to 15 s, which the
+ * How many migrations may run at once. Running several at once saves time: if a member is dead, each migration takes 8 to 15 s, which the
  * storage controller spends mostly waiting. The number is limited because the controller's database refuses some migrations when many begin
  * together.
  */
@@ -53,8 +53,8 @@ export interface MigrationInput {
   /** Whether a safekeeper may be replaced now. */
   readonly mayLeave: (id: SafekeeperId) => boolean;
   /**
-   * Whether a safekeeper that the migration adds has lost no WAL. Either it has an intact replica, or it still responds "deleted" from an
-   * earlier exclusion, and so has not received the timeline yet.
+   * Whether a new member is known to have lost no WAL. That is true if the member has an intact replica. It is also true if the member
+   * still responds "deleted" from an earlier exclusion, because the member has then not received the timeline yet.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /**
@@ -119,8 +119,9 @@ export function planMigration(input: MigrationInput): Migration | undefined {
 }
 
 /**
- * The new members whose WAL has to grow before a migration can finish. The storage controller waits until a majority of the new members
- * is as advanced as the best replica. Empty while a compute is connected, because that compute sends them the missing WAL.
+ * The new members whose WAL has to grow before a migration can finish. The storage controller waits until a majority of the new members is
+ * as advanced as the best replica. The result is empty while a compute is connected, because the compute sends the missing WAL to the new
+ * members.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);
@@ -132,10 +133,10 @@ export function laggardsOf({ kind, target }: Migration, replicas: readonly Repli
 }
 
 /**
- * The former members that still have a replica after a finished migration. `givenUpBy` are the safekeepers that the migration has removed
- * from the timeline. A leftover replica is not returned while it may still be needed, which is so in two cases:
+ * The former members whose leftover replicas can be deleted after a finished migration. `givenUpBy` lists the safekeepers that the
+ * migration has removed from the timeline. A leftover replica may still be needed, and is left out of the result, in two cases:
  * - A current member is unreachable, or has no intact replica.
- * - The leftover replica knows of commits that no majority of the current members has.
+ * - The leftover replica knows of commits that are not on a majority of the current members.
  */
 export function leftBehind(
   givenUpBy: readonly SafekeeperId[],

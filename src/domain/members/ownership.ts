@@ -12,8 +12,8 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 // deleted or moved timeline ("No resurrection" in docs/internals/recovery.md).
 
 /**
- * Plans to ask the storage controller whether the lost replica should exist. This comes after all other checks, because each
- * request costs a database query.
+ * Returns a plan to ask the storage controller whether the lost replica should exist. This check runs last, because each request costs the
+ * controller a database query.
  */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
   if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;
@@ -70,8 +70,8 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 
 /**
  * Whether a migration has moved the timeline away from safekeeper `id`, so that its replica is a leftover ("Old disks" in
- * docs/internals/recovery.md). `own` is the generation of that replica. If `own` is unknown, a result of true is not certain: it means only
- * that the timeline may have moved.
+ * docs/internals/recovery.md). `own` is the generation of that replica. If `own` is unknown, true means only that the timeline may have
+ * moved.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);

@@ -41,8 +41,8 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 
 /**
  * The members according to the storage controller, for a rescue that creates all replicas anew. This list is needed if the controller has a
- * newer membership configuration than any replica. The remaining replicas and the operator may then know only the members from before a
- * migration. Undefined while a former member may still have a replica (see {@link findFormerHolder}).
+ * newer membership configuration than any replica. In that case the remaining replicas and the operator may have missed a migration.
+ * Returns undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
   observation: Observation,
@@ -58,9 +58,9 @@ function placedMembers(
 }
 
 /**
- * Finds a safekeeper outside `members` that may still have a replica. Either the safekeeper reports a replica, or it gives no usable
- * response and no person has given it up. A rescue would leave that replica in place, and the pageserver could then read WAL from it
- * instead of from the new replicas.
+ * Finds a safekeeper outside `members` that may still have a replica. A safekeeper counts if it reports a replica. It also counts if it
+ * gives no usable response, unless a person has declared it gone for good. A rescue would leave such a replica in place, and the pageserver
+ * could then read WAL from that old replica instead of from the new ones.
  */
 export function findFormerHolder(
   observation: Observation,

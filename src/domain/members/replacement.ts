@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import type { Answer, Observation } from '../observation.ts';
 
 /**
- * Maps each safekeeper that is gone for good to its successor, which takes its place in timelines without a membership
+ * Maps each safekeeper that is gone for good to its successor. The successor becomes a member instead, in timelines without a membership
  * configuration ("Replaced safekeepers" in docs/internals/recovery.md).
  */
 export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
@@ -31,7 +31,7 @@ export interface Replaced<Some extends Sources> {
 }
 
 /**
- * Returns a message if an entry of `spec.replace` was changed or removed after its successor had become a member of the timeline. That
+ * Returns a message if a successor has become a member of the timeline, and its entry in `spec.replace` was later changed or removed. That
  * successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
  */
 export function findTakenPlace(
@@ -76,8 +76,8 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // Skip the following checks if the members in `known` are merely all safekeepers of the cluster. Every successor belongs to the
-    // cluster, so every successor would seem to be a member already.
+    // Skip the following checks if `known` has fallen back to the list of all safekeepers in the cluster. That list includes every
+    // successor, so every successor would seem to be a member already.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {

@@ -31,8 +31,8 @@ interface Causes {
   ChangeMissed: { readonly knownBy: Ids };
   /**
    * The storage controller has changed the members, but no safekeeper has the new configuration. `finished` is set if the controller
-   * regards the migration as complete. The controller never repeats a complete migration, not even if a rollback of the safekeepers' disks
-   * has undone the migration there.
+   * regards the migration as complete. The controller never repeats a complete migration, even if the safekeepers' disks were rolled back
+   * to before that migration.
    */
   ChangeUnknown: {
     readonly target: Ids;
@@ -51,7 +51,7 @@ interface Causes {
     readonly keep: { readonly key: string; readonly value: string };
     readonly doubt: BranchDoubt;
   };
-  /** Only the pageserver's memory has the WAL before the start of the replicas. */
+  /** The replicas were created anew at some LSN, and part of the WAL before that LSN exists only in the pageserver's memory. */
   NotUploaded: object;
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
   ClusterGone: { readonly selector: string };
@@ -62,9 +62,9 @@ export type HandCause = AccessCause | { [Kind in keyof Causes]: { readonly kind:
 const NOTES_ON_ORIGIN = {
   NoGenerations: 'Use membership generations, so that computes cannot create timelines.',
   ComputeIgnoresGenerations:
-    'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.',
+    'Prefix neon.safekeepers of all computes with g#N: (N is the generation), so that computes cannot create timelines.',
   PerhapsCopy:
-    'The replica may also be an intact copy that the safekeeper has not loaded, because the request for that copy was interrupted. In that case a restart of the safekeeper loads the replica.',
+    'The replica may also be an intact copy that the safekeeper has not loaded, because a pull was interrupted. In that case a restart of the safekeeper loads the replica.',
 };
 
 const FINISH = 'Finish or repeat the membership change';
@@ -80,12 +80,12 @@ export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Shards' | 'Fork';
 
 const BRANCH_QUESTIONS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'The branch needs the WAL of its parent up to the branch point. If no disk or remote storage has that WAL, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has that WAL again, keep the branch',
+    'The branch needs the WAL of its parent up to the branch point. If that WAL is neither on a disk nor in remote storage, give the branch up: run this command with "retire" in place of "keep-branch". If the pageserver has that WAL again, keep the branch',
   Compute:
-    'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the loss, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
+    'Run select pg_postmaster_start_time() on the parent\'s compute. If the compute started after the parent lost its WAL, give the branch up: run this command with "retire" in place of "keep-branch". If it has been running since before the loss, keep the branch',
   Shards:
-    'Find out whether a compute has started on the parent since the parent first lost its replicas. If one has, and this branch begins at a higher LSN than the branch that you created to replace the parent, give this branch up: run this command with "retire" in place of "keep-branch". In all other cases, keep the branch',
-  Fork: 'Find out whether the pageserver restarted when the parent got its second history. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If the branch was created after that restart, or the pageserver did not restart, keep the branch',
+    'Find out whether a compute has started on the parent since the parent first lost its replicas. If so, compare this branch with the branch that you created to replace the parent. If this branch begins at a higher LSN, give this branch up: run this command with "retire" in place of "keep-branch". In all other cases, keep the branch',
+  Fork: 'Find out whether the pageserver restarted when the parent\'s WAL split into two histories. If the branch was created before that restart, give the branch up: run this command with "retire" in place of "keep-branch". If the branch was created after that restart, or the pageserver did not restart, keep the branch',
 };
 
 const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice } = {
@@ -125,17 +125,19 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
       finished === undefined
         ? undefined
         : 'If all these safekeepers run and the request still changes nothing, their disks were rolled back to before the membership change, and commits made after the change may be lost. ' +
-          `To go on without those commits, give safekeeper ${finished.holder} generation ${finished.generation} with the members ${target.join(', ')} by ${MENTIONS.putMembership}.`,
+          `To go on without those commits, set the membership configuration by hand. Send ${MENTIONS.putMembership} to safekeeper ${finished.holder}, with generation ${finished.generation} and the members ${target.join(', ')}.`,
   }),
   MembersDiffer: ({ declaredIn, members }) => ({ text: `Set ${declaredIn} to [${members.join(', ')}]` }),
-  ConfigurationDiffers: () => ({ text: 'Repeat the migration that the storage controller did last' }),
+  ConfigurationDiffers: () => ({
+    text: 'Repeat the migration that the storage controller ran most recently for this timeline',
+  }),
   OutsiderAhead: ({ id }) => ({
     text:
       `Keep the replica of safekeeper ${id}, which may have the last copy of commits, and name that safekeeper in spec.members. ` +
-      'If the safekeeper has a successor (spec.replace), stop the compute before you change spec.members. In that case also replace the successor with this safekeeper in neon.safekeepers',
+      `If safekeeper ${id} has a successor (spec.replace), stop the compute before you change spec.members. In that case also list safekeeper ${id} instead of the successor in neon.safekeepers`,
   }),
   DeletedAtController: () => ({
-    text: 'If the other safekeepers still have the timeline, delete it there with this request',
+    text: 'If any safekeepers still have the timeline, delete it there with this request',
     action: DELETE_REPLICA,
   }),
   PartlyDeleted: ({ left }) => ({

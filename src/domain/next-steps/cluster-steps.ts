@@ -42,16 +42,16 @@ interface Causes {
   Unreachable: { readonly ids: readonly number[]; readonly pods: readonly string[] };
   Unlisted: { readonly id: number };
   PodUnknown: Quote;
-  /** A safekeeper that `spec.replace` has replaced still has a pod. The pod's init container `restore` waits for ever. */
+  /** A safekeeper was replaced through `spec.replace`, but still has a pod. The pod's init container `restore` waits for ever. */
   ReplacedSafekeeperStarts: { readonly id: number };
   PlannedRestart: object;
-  /** New pods are starting, or `restore` is at work in them, and that has not taken too long yet. */
+  /** New pods are starting, or `restore` is at work in them. They are not overdue yet. */
   PodsStart: object;
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
-  /** Every timeline without a quorum has two committed histories. No disk is missing then, so bringing one back would not help. */
+  /** Wherever a quorum is lost, the cause is that two histories were committed. Bringing a disk back would not help, as none is missing. */
   TwoHistories: { readonly isRescuable: boolean };
-  /** The obstacle to a rescue that has not begun. */
+  /** Why a rescue cannot begin. */
   RescueRefused: Quote;
   /**
    * A rescue needs a person's consent. `gone` are the safekeepers that the rescue would give up. `isDiskExpected` means that one of these
@@ -88,7 +88,7 @@ interface Causes {
   ComputesNeedList: { readonly count: number };
   Notice: Quote & { readonly reason: string };
   Unprotected: object;
-  /** Commits have stopped or may have stopped. A step is advised for this only if no other cause explains the stop. */
+  /** Commits have stopped or may have stopped. This cause gets a step only if no other cause explains why. */
   Unexplained: object;
 }
 
@@ -110,7 +110,7 @@ export interface NextSteps<About> {
   readonly recommended: Step<About> | undefined;
   /** The alternative that gives up the least comes first. */
   readonly alternatives: readonly Step<About, Alternative>[];
-  /** Steps for other causes, which can wait. */
+  /** The remaining steps. They can wait until the recommended step is done. */
   readonly later: readonly Step<About>[];
 }
 
@@ -121,8 +121,9 @@ function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
 }
 
 /**
- * For each kind of cause, the function (a *row*) that returns its steps. The steps are shown in the order of the rows: first steps that
- * bring a disk back, then steps that go on without that disk, then all others. A step that gives something up is an {@link Alternative}.
+ * For each kind of cause, the function (a *row*) that returns its steps. Steps are shown in the order of the rows. Steps that bring a disk
+ * back come first, followed by steps that go on without that disk, and then by all others.
+ * A step that gives something up is an {@link Alternative}.
  */
 const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   NoOperator: ({ webhook, retry }) => {
@@ -134,8 +135,8 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     const uninstall: Alternative = {
       onlyIf: 'the operator cannot be started, and new pods or drains wait for it',
       price:
-        'new pods lack the restore container, so you must start no safekeeper on an empty disk until you have installed the operator again',
-      text: "Uninstall the operator's webhook, which also removes its disruption budgets",
+        'new pods lack the restore container, so you must not start a safekeeper on an empty disk until you have installed the operator again',
+      text: "Uninstall the operator's webhook. That also removes the operator's disruption budgets",
       action: { kind: 'DeleteWebhook', name: webhook },
       sequel: {
         text: 'If you have uninstalled the webhook, make Kubernetes create the missing pods at once',
@@ -150,7 +151,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
     {
       text: wereSeen
         ? 'All pods are gone. Check that their workload still exists and has the same labels. If so, find out why new pods are refused'
-        : 'No pod was found. If spec.discovery.pods.selector is right, find out why the pods are refused',
+        : 'No pod was found. If spec.discovery.pods.selector is right, find out why Kubernetes does not create the pods',
       action: { kind: 'ListRefusals' },
     },
   ],
@@ -263,7 +264,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   ],
   ComputesNeedList: ({ count }) => [
     {
-      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs the new list once its timeline is copied to the successor. A compute is counted here until it has connected with that list`,
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs that setting as soon as the successor has a copy of the compute's timeline. A compute is counted here until it connects with the new setting`,
     },
   ],
   // Give no step for the notice if a `ClusterStalled` cause has the same reason, because the advice would appear twice.
@@ -279,8 +280,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
 export const CAUSE_KINDS = Object.keys(ROWS) as CauseKind[];
 
 /**
- * Turns the causes into steps, in the order of `ROWS`. The order in which different kinds of causes are passed does not
- * matter.
+ * Turns the causes into steps, in the order of `ROWS`. Causes of the same kind keep the order that they have in `causes`.
  */
 export function nextSteps<About>(causes: readonly Cause<About>[]): NextSteps<About> {
   const ways = CAUSE_KINDS.flatMap((kind) =>

@@ -67,7 +67,7 @@ export function giveUpRescue(resort: LastResort): Alternative {
     ...terms,
     text:
       'The last resort is a new branch from what the pageserver has, but spec.pageservers does not say where the pageserver is. ' +
-      `${hasController ? '' : "Put the pageserver's host in place of PAGESERVER. "}Once you have run this command, the status shows how to create the branch`,
+      `${hasController ? '' : "Put the pageserver's host in place of PAGESERVER. "}Once you have run the following command, the status shows how to create the branch`,
     action: namePageserver(hasController),
   };
 }

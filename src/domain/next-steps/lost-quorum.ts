@@ -1,7 +1,7 @@
 import type { Action, Advice } from '../advice.ts';
 import type { Alternative } from './way.ts';
 
-/** The details for the advice when a timeline can go on only if a person accepts lost commits. `note` is appended to the advice. */
+/** Why a timeline cannot go on until a person accepts that commits may be lost. `note` is appended to the advice. */
 export interface LostQuorum {
   readonly kind: 'DisksLost' | 'TwoHistories';
   readonly note?: string | undefined;

@@ -23,5 +23,5 @@ function explainDoubt(doubt: ShardDoubt): string {
       'The branch has to begin at an LSN up to which all shards have read the same WAL, and the operator knows no such LSN. ' +
       `If no compute has started since the timeline first lost its replicas, put ${laterLsn} in place of LSN in the command. Otherwise choose an LSN as docs/runbooks/lost-timelines.md#where-a-new-branch-begins describes`
     );
-  return `The branch leaves out the commits after ${formatLsn(doubt.lsn)}, because the shards may differ after that LSN: a compute may have started on outdated replicas, and its WAL may have reached only some shards. Only if no compute has started since the loss, change ancestor_start_lsn to ${laterLsn} to keep more commits`;
+  return `The branch leaves out the commits after ${formatLsn(doubt.lsn)}, because the shards may differ after that LSN: a compute may have started on outdated replicas, and its WAL may have reached only some shards. To keep more commits, change ancestor_start_lsn to ${laterLsn}, but only if no compute has started since the timeline lost its replicas`;
 }

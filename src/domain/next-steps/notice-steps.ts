@@ -19,11 +19,16 @@ export const NOTICE_STEPS = {
   TermAheadOfClock: { text: 'Check the clocks of the nodes' },
 } satisfies Partial<Record<Reason, Advice>>;
 
-/** The advice to remove leftover seals. `lifts` has one command for each pod for which the command is known. */
+/** The advice to remove leftover seals. `lifts` has one command per pod, and omits pods whose command is unknown. */
 export function liftLeftoverSeals(lifts: readonly Action[]): Advice[] {
   const lift =
-    'If you still need these timelines, keep the seals and see docs/runbooks/lost-timelines.md#if-you-need-the-timeline-after-all. Only if their commits are no longer wanted, lift the seals';
+    'If you still need these timelines, keep the seals and see docs/runbooks/lost-timelines.md#if-you-need-the-timeline-after-all. Only if the commits of these timelines are no longer wanted, lift the seals';
   return lifts.length === 0
-    ? [{ text: `${lift}: remove their directories`, note: 'This condition then stays until the pods restart.' }]
+    ? [
+        {
+          text: `${lift}. To lift a seal, remove its directory`,
+          note: 'This condition then stays until the pods restart.',
+        },
+      ]
     : lifts.map((action, index) => ({ text: index === 0 ? lift : 'Lift the seals in the next pod too', action }));
 }

@@ -51,12 +51,12 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
   if (remedy !== 'Wait' || signOfLife !== undefined) return undefined;
   return newDiskAt === undefined
     ? `${fact}. Kubernetes has yet to start the pod`
-    : `${fact}. The operator replaces its volume, beginning at ${newDiskAt}`;
+    : `${fact}. The operator will replace the volume, beginning at ${newDiskAt}`;
 }
 
 /**
- * The steps for an outage: first the step that keeps the volume, and then an alternative, if there is one. If several outages in `all` are
- * nodes that are down, a single step asks to bring all those nodes back. That step is returned only for the first of these outages.
+ * The steps for an outage: first the step that keeps the volume, and then an alternative, if there is one. The outages in `all` whose nodes
+ * are down share one step, which advises bringing all those nodes back. That step is returned only for the first of these outages.
  */
 export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];
@@ -94,7 +94,7 @@ function otherHarmlessStep(outage: NodeOutage): Advice {
     };
   if (remedy === 'AddNode')
     return {
-      text: 'The new pod needs a node that has no other safekeeper, and Kubernetes finds no such node that can take the pod. Add a node, unless an autoscaler adds one within a few minutes',
+      text: 'The new pod needs a node that has no other safekeeper, but none of those nodes can take the pod. Add a node, unless an autoscaler adds one within a few minutes',
     };
   if (remedy === 'RemoveFinalizer')
     return {
@@ -119,7 +119,7 @@ function alternativesTo({ remedy, nodes, offered, signOfLife, ...outage }: NodeO
   const onlyIf = `safekeeper ${offered} can never run on its volume again`;
   // Without the permission to read nodes and volumes, the operator does not know whether the volume could move to another node.
   const place = outage.isPlaceUnchecked
-    ? 'A network volume need not be given up: once its node is powered off, the taint node.kubernetes.io/out-of-service lets the pod move with its data. For a local volume, first make sure that a node without a safekeeper can take the pod and a new volume. '
+    ? 'A network volume need not be given up: once its node is powered off, the taint node.kubernetes.io/out-of-service lets the pod move with its data. Before you give up a local volume, make sure that a node without a safekeeper can take the pod and a new volume. '
     : '';
   if (remedy === 'TaintOutOfService')
     return [

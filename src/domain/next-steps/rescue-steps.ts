@@ -27,7 +27,7 @@ interface Causes {
   PageserverUnreachable: { readonly problem: string | undefined };
   NotOnPageserver: { readonly unarchive: Action };
   TooFewSafekeepers: { readonly replacedMajority: readonly SafekeeperId[] | undefined };
-  /** The rescue needs a member that runs, but cannot load its replica. The member's pod has `restore`. */
+  /** A member runs, but cannot load its replica, and the rescue needs that member. The member's pod has `restore`. */
   ReplicaNotLoaded: { readonly restart: PodRestart };
   /** `url` is the storage controller's endpoint that returns the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
@@ -49,7 +49,10 @@ interface Causes {
    * not tried, because a compute is connected.
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
-  /** The last WAL records before the seeds' start change no data, so the pageserver does not upload them, and has them only in memory. */
+  /**
+   * The pageserver has its last WAL records only in memory, and the seeds begin after those records. The records change no data, so the
+   * pageserver does not upload them.
+   */
   NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
   PodNotRestartable: { readonly id: SafekeeperId | undefined; readonly stranding: Refusal | undefined };
@@ -57,8 +60,8 @@ interface Causes {
   /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
   FenceForbidden: { readonly id: SafekeeperId };
   /**
-   * A person has to remove the seal on safekeeper `id`. If a compute that waits for the timeline must be stopped first, `waitingCompute` is
-   * the timeline's id.
+   * A person has to remove the seal on safekeeper `id`. `waitingCompute` is the timeline's id. It is set only if a waiting compute has
+   * to be stopped before the seal is removed.
    */
   SealInTheWay: {
     readonly id: SafekeeperId;
@@ -70,7 +73,7 @@ interface Causes {
     readonly own: PodStop;
     /** All safekeepers, including `own`, on which a person may move this timeline's directory away in one go. */
     readonly alike: readonly PodStop[];
-    /** Set if a compute has to be stopped first, because it would create the replica again once the directory is moved away. */
+    /** Set if a compute has to be stopped before the directory is moved away. Otherwise that compute would create the replica again. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
     readonly mayInjectRestore: boolean;
   };
@@ -92,7 +95,7 @@ interface Causes {
 export type RescueCause = { [Kind in keyof Causes]: { readonly kind: Kind } & Causes[Kind] }[keyof Causes];
 
 export const BRANCH_POINT_LOST =
-  'This timeline branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete the branch in Neon, and create it again.';
+  'This timeline branches off WAL that its ancestor has lost, so a compute on this timeline would read rows of another history. Delete the branch in Neon, and create it again.';
 
 const MOVE_IN_PLACE = "move the replica's directory into quarantine/ while the safekeeper's container is stopped";
 
@@ -112,7 +115,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   NotOnPageserver: ({ unarchive }) => ({
     problem:
-      'The pageserver does not list this timeline. Unless the timeline was deleted, it is archived. In that case, unarchive it.',
+      'The pageserver does not list this timeline. So the timeline was either deleted or archived. If it is archived, unarchive it.',
     action: unarchive,
   }),
   TooFewSafekeepers: ({ replacedMajority }) => {
@@ -162,7 +165,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     ),
   HistoriesJoined: (cause) =>
     goOnInBranch(
-      "The database is corrupt: a compute started on outdated replicas, so it lacked some older commits. The pageserver had those commits, and has appended that compute's WAL to them. A new branch keeps the older commits, and leaves out all commits of that compute.",
+      "The database is corrupt: a compute started on outdated replicas that lacked some older commits. The pageserver had those commits, and has appended that compute's WAL to them. A new branch keeps the older commits, and leaves out all commits of that compute.",
       cause,
     ),
   NoPreviousRecord: ({ timelineId, failure, ...cause }) => {
@@ -170,7 +173,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
       'After a crash the pageserver no longer knows the WAL record before its position, so Postgres cannot start there.';
     if (failure === undefined)
       return {
-        problem: `${why} The rescue has to write a new record, which would crash the running compute. ${stopCompute(timelineId)}The rescue then goes on.`,
+        problem: `${why} The rescue has to write a new record, but doing so would crash the running compute. ${stopCompute(timelineId)}The rescue then goes on.`,
       };
     return goOnInBranch(
       `${why} The rescue needs a new record, but that record cannot be written: ${failure}. The rescue goes on once the operator reaches the safekeepers' Postgres port. Give the timeline up only if you cannot open that port to the operator.`,
@@ -179,7 +182,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   },
   NothingToUpload: ({ timelineId }) => ({
     problem:
-      'The new replicas are ready, but the pageserver uploads its last WAL records only after another write. Until then, a restart of the pageserver would break the timeline. ' +
+      'The new replicas are ready, but the pageserver will not upload its last WAL records until a compute writes again. Until then, a restart of the pageserver would break the timeline. ' +
       `Connect to a compute of timeline ${timelineId}, starting one if none runs, and run "SELECT txid_current()". If that hangs, dump the compute's data, restart the compute, and try again. The rescue then ends by itself.`,
   }),
   SafekeeperTooOld: ({ pods }) => {
@@ -213,7 +216,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
         ? ''
         : `If a compute is still trying to connect when you lift the seal, it creates an empty replica on this safekeeper. A rescue can replace that empty replica only if the safekeeper runs release-9129 of Neon or later. ${keepCompute(waitingCompute, pods)}`;
     return {
-      problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart its pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
+      problem: `Safekeeper ${id} has sealed its replica of this timeline, and the operator does not restart that safekeeper's pod. ${first}Lift the seal. The rescue then goes on within a minute.`,
       action: lift,
     };
   },
@@ -221,7 +224,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   Tombstone: clearTombstone,
   StorageUnread: readStorage,
   UnclearAnnotation: ({ rescue }) => ({
-    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set it to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
+    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set the annotation to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
     action: { kind: 'CancelRescue' },
   }),
   RequestFailed: ({ failure }) => ({ problem: `${failure}.` }),
@@ -252,11 +255,11 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
   const aboutCompute =
     compute === undefined
       ? ''
-      : `A compute ${compute.writes ? 'is writing a history that the rescue gives up' : 'may be connected without sending WAL'}. Once the replica is moved away, that compute would create it again, and so block the rescue. ${stopCompute(compute.timelineId)}`;
+      : `A compute ${compute.writes ? 'is writing a history that the rescue gives up' : 'may be connected without sending WAL'}. The rescue needs a replica moved out of the way, but that compute would create the replica again. ${stopCompute(compute.timelineId)}`;
   const first = beforeStop([own], MOVE_IN_PLACE);
   if (first !== undefined)
     return {
-      problem: `${aboutCompute}Safekeeper ${own.id} has a directory of this timeline that blocks the rescue. It can be moved away only during a restart. ${first.text}.`,
+      problem: `${aboutCompute}Safekeeper ${own.id} has a directory of this timeline that blocks the rescue. That directory can be moved away only while the safekeeper is stopped. ${first.text}.`,
       action: first.action,
     };
   const ids = (beforeStop(alike, MOVE_IN_PLACE) === undefined ? alike : [own]).map(({ id }) => id);
@@ -266,8 +269,8 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
     `${who} a directory of this timeline that blocks the rescue. Without a restore container, the operator cannot move that directory away. `,
     ids.length === 1
       ? ''
-      : 'Handle one safekeeper at a time, and start no compute on the timeline until all of them have their copies. ',
-    'Stop the safekeeper, run the command in its data directory, and start it again. Do not run restore before that start, because restore would seal the replica anew',
+      : 'Handle one safekeeper at a time, and start no compute on the timeline until each of these safekeepers has a new copy. ',
+    'Stop the safekeeper, run the command in its data directory, and start it again. Do not run restore in between, because restore would seal the replica',
     mayInjectRestore ? '. Or set spec.protection.injectRestore' : '',
     '. The rescue then goes on.',
   ];
@@ -295,14 +298,14 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
   const problem = `Safekeeper ${id} refuses to create the timeline again until it restarts, because the rescue has removed its replica. ${text}.`;
   if (restart === undefined || action !== undefined || goOn === undefined) return { problem, action };
   return {
-    problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that its plan names.`,
+    problem: `${problem} So the rescue cannot be cancelled now. The following command lets the rescue go on, with the loss that the rescue's plan describes.`,
     action: { kind: 'AnnotateTimeline', ...goOn },
   };
 }
 
 /**
- * Appended to each advice to run pg_dump. The dump can hang, because a query waits for a page if the pageserver lacks the latest WAL for
- * that page.
+ * Follows every piece of advice that mentions pg_dump. If the pageserver lacks the latest WAL for a page, a query that reads this page
+ * waits, and so the dump hangs.
  */
 export const IF_DUMP_HANGS =
   'If pg_dump hangs, copy the tables one at a time (docs/runbooks/lost-timelines.md#saving-rows-from-a-compute).';
@@ -313,13 +316,13 @@ function keepCompute(timelineId: TimelineId, pods: readonly PodStop[]): string {
     (warning === undefined ? '' : `${warning}. `) +
     `If a compute of timeline ${timelineId} still runs, it may have the last copy of commits. To keep those commits, first upgrade Neon on each safekeeper, ` +
     'without deleting its pod (read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume). Only if you cannot upgrade, ' +
-    `give up those commits: connect to the compute, save its rows with pg_dump, and stop it. ${IF_DUMP_HANGS} `
+    `connect to the compute, save its rows with pg_dump, and stop it. The rescue then goes on without those commits. ${IF_DUMP_HANGS} `
   );
 }
 
 /**
  * The advice to stop a compute. The cluster's status shows this text right below the general advice to keep computes running. So the text
- * names the timeline, and says that it is an exception.
+ * names the timeline, and says that the general advice does not apply here.
  */
 function stopCompute(timelineId: TimelineId): string {
   return `If a compute runs on timeline ${timelineId}, save its rows with pg_dump, and stop it, despite the general advice to keep computes running. ${IF_DUMP_HANGS} `;

@@ -28,8 +28,8 @@ export interface PodRestart extends PodStop {
   /** Whether the new pod needs `restore`. False if a plain restart is enough. */
   readonly needsRestore: boolean;
   /**
-   * Set if repairs are deadlocked: another unhealthy timeline needs this safekeeper, so this pod cannot be restarted, and no other
-   * pod can be restarted first.
+   * Set if repairs are deadlocked. This pod cannot be restarted, because another unhealthy timeline needs its safekeeper. Nor can any
+   * other pod be restarted first.
    */
   readonly deadlock?: Deadlock | undefined;
   /**
@@ -41,8 +41,8 @@ export interface PodRestart extends PodStop {
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
-   * The command that removes the timeline's seal in the running pod. Set if deleting the pod has long been refused, because the pod's
-   * data would be deleted too.
+   * The command that removes the timeline's seal in the running pod. Set if deleting the pod has long been refused on the ground
+   * that the pod's data would be deleted too.
    */
   readonly liftsSeal?: Action | undefined;
 }
@@ -67,7 +67,7 @@ export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
 export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   if (refusalOfAll === undefined)
     return {
-      text: 'Restart all pods together. They keep their volumes, and commits pause on every timeline until they are back',
+      text: 'Restart all pods together. They keep their volumes, and commits pause on every timeline until the pods are back',
       action: { kind: 'RepairAll' },
     };
   const { isPassing, message, advice } = refusalOfAll;
@@ -82,7 +82,7 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
   return {
     text:
       `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
-      `So stop this timeline's compute until safekeeper ${id} has its copy, because a compute would create an empty replica there. ` +
+      `So the seal has to be removed inside the running pod. Without the seal, a compute would create an empty replica there, so stop this timeline's compute until safekeeper ${id} has its copy. ` +
       'Once the compute is stopped, remove the seal, so that the operator can copy the replica',
     action: liftsSeal,
   };
@@ -95,7 +95,7 @@ export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Adv
   const first =
     mayStopInPlace === 'WithoutComputes'
       ? 'The hollow replicas of those timelines must not vote while this safekeeper is stopped. So stop the computes of all timelines that lack a replica, until those timelines have all their replicas again.'
-      : `So the replica has to be replaced inside the pod. A compute would create an empty replica, so stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause while the safekeeper is stopped.`;
+      : `So the replica has to be replaced inside the pod. Once the old replica is gone, a compute would create an empty one, so stop this timeline's compute until safekeeper ${id} has its copy. Commits of other timelines may pause while the safekeeper is stopped.`;
   return {
     text: `${why} ${first} On safekeeper ${id}, ${inPlace("move the replica's directory into quarantine/ while the safekeeper's container is stopped")}`,
   };

@@ -37,10 +37,10 @@ export type RepairCause = { readonly id: SafekeeperId } & (
 /** Whether a recovery setting comes from the spec of the SafekeeperCluster or from that of the SafekeeperTimeline. */
 export type SettingOwner = 'Cluster' | 'Timeline';
 
-/** All facts about a timeline's problem from which the advice for a person is chosen. */
+/** The facts about a timeline's problem. They decide which advice a person gets. */
 export interface TimelineTrouble {
   readonly reason: Reason;
-  /** Set if waiting no longer helps and a person has to act: the reason of the condition Stalled. */
+  /** The reason of the condition Stalled. Set if waiting no longer helps and a person has to act. */
   readonly stalled?: Reason | undefined;
   readonly remedy?: Remedy | undefined;
   readonly cause?: PlanCause | undefined;
@@ -54,8 +54,8 @@ export interface TimelineTrouble {
   readonly forbidsFence?: boolean;
   readonly owners?: Readonly<Record<'mode' | 'fencing', SettingOwner>>;
   /**
-   * Whether the storm brake is on because too many safekeepers are unreachable. It then ends by itself when they
-   * return.
+   * Whether the storm brake is on because too many safekeepers are unreachable. In that case the brake goes off by itself once those
+   * safekeepers are back.
    */
   readonly areTooManyAway?: boolean;
   /**
@@ -262,7 +262,7 @@ function waitsForReplaced({ reason, stalled, replacedMajority = [], unheard = []
 
 export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
   return {
-    text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
+    text: `The storage controller can move a timeline only while a majority of its members respond. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with the restore container`,
     note: 'If the disk of such a safekeeper is gone for good, start the safekeeper on an empty disk. Commits that only the lost disk had are then lost, and the timeline needs a rescue.',
   };
 }
@@ -273,9 +273,9 @@ export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
 const PLACEHOLDER = 'ID';
 
 /**
- * Advises a value for `spec.members`: the safekeepers that have had the timeline, and a placeholder for each further member, which must
- * have lost its replica before the operator could see it. A timeline has an odd number of members, usually three, so two ids get one
- * placeholder. Without the lost member in the list, the timeline would wrongly count as safe.
+ * Advises a value for `spec.members`. The value lists the safekeepers on which the operator has seen the timeline. But a member may have
+ * lost its replica before the operator first looked, and without that member in the list, the timeline would wrongly count as safe.
+ * A timeline has an odd number of members, usually three, so placeholders fill the list up to such a number.
  */
 function nameMembers(holders: ReadonlyArray<SafekeeperId | undefined>): Advice {
   const members = holders.map((id) => (id === undefined ? PLACEHOLDER : Number(id)));

@@ -10,8 +10,8 @@ import type { RecoveryIntent } from './recovery-intent.ts';
 /** The lag above which a witness counts as far behind. Witnesses that keep up with the compute lag by less, even under load. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
 /**
- * The longest time for which a fence is delayed. A fence that is raised while a witness lags can stall commits. That stall lasts at most 15
- * s, because Postgres writes a WAL record by itself every 15 s, and the record ends the stall. So a longer delay would gain nothing.
+ * The longest time for which a fence is delayed. If a fence is raised while a witness lags, commits can stall. The stall ends with the next
+ * WAL record, and Postgres writes one by itself every 15 s. So delaying the fence for more than 15 s would gain nothing.
  */
 const WAIT_MAX_MS = 15_000;
 /**
@@ -57,9 +57,9 @@ export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
 }
 
 /**
- * Whether to keep delaying the fence for a lagging witness. The delay lasts until that witness has all WAL that existed at the `previous`
- * read, because only then are the waiting commits acknowledged. The witness's speed is measured since the `first` read. If catching up at
- * that speed would take more than 15 s in all, the delay ends early.
+ * Whether to keep delaying the fence for a lagging witness. The delay lasts until that witness has all WAL that existed at the read
+ * `previous`, because only then are the waiting commits acknowledged. The delay ends early if the witness is too slow to catch up within 15
+ * s in all. Its speed is measured from the read `first` until now.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

@@ -93,9 +93,9 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 }
 
 /**
- * The term of a fence is derived from the time of day, so each term corresponds to a time. The operator warns about a term whose time is
- * further in the future than this limit. A term can be slightly in the future for harmless reasons: clocks differ a little, and fences in
- * quick succession raise the term faster than time passes. The limit is well above both effects.
+ * The operator warns about a term that lies more than this far in the future. A term corresponds to a time, because a fence derives its
+ * term from the time of day. A term can lie slightly in the future for harmless reasons: clocks differ a little, and fences in quick
+ * succession raise the term faster than time passes. The limit is well above both effects.
  */
 const AHEAD_MS_MAX = 10 * 60_000;
 

@@ -39,8 +39,8 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 }
 
 /**
- * Marks a `peer_horizon_lsn` as void, for a value that belongs to a history that was given up. The marked value is a few bytes higher than
- * the old one, and is recognized by its remainder when divided by 8. Lowering the value instead would not last, because the storage broker
+ * Marks a `peer_horizon_lsn` as void. This is used if the value comes from a history that was given up. The mark is a certain remainder
+ * when divided by 8, so the marked value is a few bytes higher than the old one. A lower value would not last, because the storage broker
  * and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {

@@ -52,13 +52,13 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Delays the fence while a compute's election is running. Postgres panics if the safekeepers' terms are raised between its election and
- * its first WAL record.
+ * Delays the fence while a compute's election is running. Postgres panics if the safekeepers' terms are raised after it has won the
+ * election, but before it has written its first WAL record.
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
-  // `electionSinceMs` covers all replicas. It is not set if the compute writes only to hollow replicas, although the witnesses then show an
-  // election for ever. In that case the wait counts from the witnesses' last write.
+  // If the compute writes only to hollow replicas, the witnesses look for ever as if an election were running. `electionSinceMs` is unset
+  // then, because it takes the hollow replicas into account too. In that case, measure the wait from the witnesses' last write.
   const waitedMs =
     memory.electionSinceMs === undefined
       ? Math.min(...witnesses.map(({ id }) => unmovedForMs(memory, id, nowMs)))

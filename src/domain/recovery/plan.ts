@@ -117,7 +117,7 @@ export type WaitReason = Extract<
   | 'Rescuing'
 >;
 
-/** A compute has created a lost replica again, empty. This is what the new replica needs before it can vote and receive WAL. */
+/** What an empty replica needs before it can vote and receive WAL. Such a replica appears when a compute creates a lost replica again. */
 export interface Admission {
   readonly membership: Membership;
   /** The replica must not vote below this term, so its term is raised before it gets the configuration. */
@@ -137,8 +137,8 @@ export interface Refill {
    */
   readonly raised: readonly SafekeeperId[];
   /**
-   * The membership configuration and the term to give to a recipient that lacks the configuration. It is set only once all other members
-   * have WAL from a compute that was elected after the fence.
+   * The membership configuration and the term to give to a recipient that lacks the configuration. This field stays undefined until all
+   * other members have WAL from a compute that was elected after the fence.
    */
   readonly admits: Admission | undefined;
   readonly message: string;

@@ -50,14 +50,14 @@ export function makeProposal(
 const SURVIVOR = 'survivor-';
 
 /**
- * The value that a rescue uses in place of a person's `force-donor`, to allow copies despite a lost quorum. The value allows any number of
- * copies, for as long as the survivor on safekeeper `id` is a witness.
+ * After a lost quorum, a copy normally needs a person's `force-donor` annotation. A rescue uses this value instead. The value allows any
+ * number of copies, for as long as the survivor on safekeeper `id` is a witness.
  */
 export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;
 }
 
-/** Whether the value was made by {@link survivorDecision}. Only a rescue may use it, not a person's `force-donor`. */
+/** Whether the value was made by {@link survivorDecision}. Only a rescue may use such a value. It is not valid in `force-donor`. */
 export function isSurvivorDecision(value: string | undefined): boolean {
   return value?.startsWith(SURVIVOR) === true;
 }

@@ -29,7 +29,7 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
   );
 }
 
-/** A warning about what accepting a loss risks while the pageserver's position is unknown; empty if that position is known. */
+/** A warning that it is risky to accept a loss while the pageserver's position is unknown; empty if that position is known. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
   return ingested === undefined
     ? " The pageserver's position is unknown (see spec.pageservers). If a pageserver is ahead of the WAL that you accept, computes cannot start, or a branch may lack rows."
@@ -95,14 +95,14 @@ export function planWithoutDonor(
         ? 'As long as the WAL of the hollow replicas grows, a compute is refilling them. Wait, and do not restart that compute. '
         : '') +
         `To restore the timeline by hand instead, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
-        `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then the annotation force-donor can accept what ${nameHolders(usable)} has.`,
+        `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then use the annotation force-donor to accept the WAL on ${nameHolders(usable)}.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
     problem,
-    `A rolled-back replica is left on ${nameHolders(older)}. If no better replica exists, delete this object, so that the operator forgets how far the WAL once reached. Then the annotation force-donor can accept that replica.`,
+    `A rolled-back replica is left on ${nameHolders(older)}. If no better replica exists, delete this object, so that the operator forgets how far the WAL once reached. Then use the annotation force-donor to accept that replica.`,
   );
 }
 

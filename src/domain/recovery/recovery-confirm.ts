@@ -17,7 +17,7 @@ export interface Recheck {
   readonly reads: Observation;
   /** The start time of the recipient's process, read after the recipient's response in `reads`. */
   readonly process: ProcessStart | 'NotOffered';
-  /** Monotonic time in ms at which the last member's term was raised. */
+  /** Monotonic time in ms at which the operator finished raising the members' terms. */
   readonly raisedAtMs: number;
   readonly evidence: Pick<Evidence, 'disks'>;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
@@ -64,9 +64,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // Cancel the copy if the replicas have different generations, unless all replicas with an older generation are hollow. The operator never
-  // sends the newest configuration to a hollow replica. A replica that was hollow at an earlier read, and was no witness in the plan,
-  // counts as hollow even if it looks intact now.
+  // Cancel the copy if a replica has an older generation than the others. A hollow replica is exempt, because the operator withholds the
+  // newest configuration from it on purpose. A replica that looks intact now still counts as hollow here, if it was hollow at an earlier
+  // read and was no witness in the plan.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -86,8 +86,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
   // Count only the members that were witnesses in the plan. A hollow replica may look intact here while a compute is still sending it the
-  // missing WAL. The planning step recognizes such a replica by comparing it with a stored commit position, but this function does not have
-  // that position.
+  // missing WAL. Planning detects such a replica with the help of a stored commit position, which this function does not have.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // Check that the fence's term has reached enough members:
   // - Normally, enough witnesses for a safe copy must have that term. Every majority then includes one of these witnesses, so a compute of
@@ -99,8 +98,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
       : hasWitnessBound(resolution.members, planned.filter(isRaised));
   if (!enough) return discarded(`too few members with an intact replica reached term ${fence.term}`);
-  // The new term begins with the WAL of the most advanced witness, so the donor must be that witness, and not one that
-  // lags.
+  // The donor must be the most advanced witness, because the new term continues that witness's WAL.
   const best = possibleDonors(witnesses.filter((each) => !isGivenUp(intent, recheck, each))).filter(isRaised);
   if (best.length === 0) return discarded('the term of the most advanced member was not raised');
   // The donor must have been a witness in the plan, because only the disks of those members were checked.
@@ -140,9 +138,9 @@ export function verifyReplica(
 }
 
 /**
- * Whether the replica has a history that a person has given up, so that it must not become the donor of a forced copy. `confirmIntent`
- * would otherwise take it for intact, and it may have more WAL than the survivor. This applies only to a replica that responded when the
- * copy was planned, and was no witness in that plan.
+ * Whether the replica has a history that a person has given up. Such a replica must not become the donor of a forced copy, although it
+ * looks intact and may have more WAL than the survivor. The check covers only replicas that responded during planning, but were not
+ * witnesses then.
  */
 function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
   const wasHollow = raised.includes(id) && !witnesses.includes(id);

@@ -6,8 +6,8 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
 
 /**
- * The shortest grace period. A restarting safekeeper may need this long to respond again, and the clocks of two
- * operators may differ by as much.
+ * The shortest allowed grace period. A restarting safekeeper may need this long to respond again. The clocks of two operators may also
+ * differ by this much.
  */
 export const GRACE_PERIOD_MIN_MS = 15_000;
 

@@ -70,7 +70,7 @@ export interface Planned {
   readonly replicas: readonly Replica[];
   /** The baseline of the timeline's history, with what this observation adds to it. */
   readonly baseline: Baseline | undefined;
-  /** The donor for a lost replica; undefined when none is lost, or no donor is left. */
+  /** The donor for a lost replica. Undefined if no replica is lost, or if no donor is left. */
   readonly donor: SafekeeperId | undefined;
   /** A membership configuration that some members have missed. The operator sends it to them now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
@@ -134,13 +134,13 @@ function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): 
  * operator. The operator cannot undo that, so it has to adopt the other history.
  */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  // Keep the baseline as it is while `restore` copies a rescue's survivor. `restore` cannot ask the pageserver, so only the operator can
-  // tell whether Neon has gone on with another history.
+  // If the caller is `restore`, and is copying a rescue's survivor, keep the baseline as it is. Only the pageserver can show whether
+  // another history has taken over, and `restore` cannot ask the pageserver.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);
-  // Commits may have been lost before the operator stored its first baseline. Look for such a loss only if the pageserver's position is
-  // known. The reason is that only a rescue can unblock the timeline once the loss is found, and a rescue needs that position.
+  // Commits may have been lost before the operator stored its first baseline. Finding such a loss blocks the timeline until it is rescued,
+  // and a rescue needs the pageserver's position. So look for the loss only if that position is known.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -242,7 +242,7 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
   };
 }
 
-/** The plan for a sealed replica; undefined for any other. A sealed replica does not return by itself, so there is no grace period. */
+/** The plan for a sealed replica; undefined for any other replica. There is no grace period, because a seal does not go away by itself. */
 function planRestart(
   input: PlanInput,
   members: Members,
@@ -255,7 +255,7 @@ function planRestart(
   return refusal(input, lost) ?? controllerObjection(input, members, replicas, lost) ?? sealed;
 }
 
-/** The plan by which a stopped safekeeper copies its own replica without a fence; undefined if that is not allowed. */
+/** Plans how a stopped safekeeper restores its lost replica without a fence. Undefined if such a copy is not allowed. */
 function planWithoutFence(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const own = replicas.find(({ id, state }) => id === input.ownRecipient && state === 'Lost');
   if (own === undefined) return undefined;
@@ -318,7 +318,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (unreadable.length === replicas.length) {
     return blocked(
       'QuorumLost',
-      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach the storage, and bring back any WAL files that were deleted from it.',
+      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that the safekeepers can reach remote storage. If WAL files were deleted there, put them back.',
     );
   }
   const lost = replicas.find(
@@ -358,7 +358,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     proposal,
     message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
     cause: disksLost(
-      `You can also restore one lost replica without a rescue, by copying the best replica that is left. To do so, set the annotation safekeeper.dev/force-donor: "${proposal.id}", which accepts the loss of ${loss}.` +
+      `You can also restore one lost replica without a rescue, by copying the best replica that is left. To do so, set the annotation safekeeper.dev/force-donor: "${proposal.id}". Whoever sets it accepts the loss of ${loss}.` +
         describeUnchecked(input) +
         describeLifting(input, lost.id) +
         describeUploaded(replicas, intent) +
@@ -419,10 +419,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
   };
 }
 
-/**
- * The plan while the members are uncertain. It first waits for safekeepers that have not responded yet, and then asks a
- * person.
- */
+/** The plan for a timeline whose members are uncertain: wait for the safekeepers that have not responded yet, and then ask a person. */
 function planUnsureMembers(input: PlanInput, members: Members, replicas: readonly Replica[], message: string): Plan {
   const plan = planPendingMembership(input, members, replicas, message);
   if (plan.kind !== 'Blocked') return plan;

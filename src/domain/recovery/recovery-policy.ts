@@ -8,13 +8,15 @@ export interface RecoveryPolicy {
   readonly witnesses: 'All' | 'Quorum';
   readonly unknownTimeoutMs: number;
   /**
-   * When a fence may interrupt a compute. `Always`: as soon as the grace period is over. `WhenIdle`: in a moment without a compute, or
-   * after one more grace period. `Never`: only while no compute is connected.
+   * When a fence may be raised, given that it interrupts a connected compute:
+   * - `Always`: as soon as the grace period is over.
+   * - `WhenIdle`: while no compute is connected, or else after one more grace period.
+   * - `Never`: only while no compute is connected.
    */
   readonly fencing: (typeof FENCING_POLICIES)[number];
 }
 
-/** Failed attempts after which a recovery is reported as stalled. The operator keeps trying all the same. */
+/** A recovery is reported as stalled after this many failed attempts. The operator keeps trying all the same. */
 export const ATTEMPTS_BEFORE_STALLED = 5;
 /**
  * The delays between attempts to copy, for a running and for a stopped recipient. They are shorter for a stopped safekeeper, which serves
@@ -36,8 +38,8 @@ export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BAC
 }
 
 /**
- * The delay before a stopped safekeeper plans its copy again; undefined if it should give up. `discardedCount` says how many plans were
- * already discarded because the last check before the copy found them invalid.
+ * How long `restore` waits before it plans a copy again; undefined if it should give up. Each plan is checked once more just before the
+ * copy. `discardedCount` says how many plans have failed that check so far.
  */
 export function replanDelayMs(discardedCount: number): number | undefined {
   return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;

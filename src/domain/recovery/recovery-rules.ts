@@ -70,7 +70,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     'GracePeriod',
     input.nowMs + remainingMs,
     lost.isAwaited === true
-      ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. The timeline is copied when the grace period ends, unless it arrives earlier.`
+      ? `The timeline is moving to safekeeper ${lost.id}, which does not have it yet. If the timeline has not arrived by the end of the grace period, the operator will copy it there.`
       : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless the replica comes back before then.`,
   );
 }
@@ -143,8 +143,8 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Plans to read the start time of the recipient's process, which is stored with the fence, and the recipient's free disk space. Both are
- * quick to read, so they come before the check of the witnesses' disks.
+ * Plans to read two facts about the recipient: its free disk space, and the start time of its process. The start time is stored with the
+ * fence. Both reads are quick, so they come before the check of the witnesses' disks.
  */
 export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const { processes, spaces } = input.evidence;
@@ -163,7 +163,7 @@ export function inspectDisks(input: PlanInput, replicas: readonly Replica[], los
   return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
 }
 
-/** Refuses a pull that would fill the recipient's disk, which would stop its healthy timelines too. */
+/** Refuses a pull that would fill the recipient's disk. A full disk would stop the recipient's healthy timelines too. */
 export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
   const space = input.evidence.spaces.get(lost.id);
   const donor = chooseDonor(witnesses, input.donorTurn);
@@ -188,7 +188,7 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
   return wait(
     'WaitingForWitnesses',
     input.nowMs + RECHECK_MS,
-    `Safekeeper ${donor.id} cannot be the donor yet: it would send its replica without WAL. A safekeeper does that until it knows how far the pageserver has uploaded its data (remote_consistent_lsn), and how far the WAL is in remote storage (backup_lsn). Waiting until neither value is 0.`,
+    `Safekeeper ${donor.id} cannot be the donor yet: it would send its replica without WAL. Waiting until it reports both remote_consistent_lsn (how far the pageserver has uploaded) and backup_lsn (how far the WAL has been uploaded) above 0.`,
   );
 }
 

@@ -21,9 +21,7 @@ export interface StormInput {
   readonly maxLost: number;
 }
 
-/**
- * Whether too many safekeepers are unreachable, which looks like a network failure and says nothing about their disks.
- */
+/** Whether too many safekeepers are unreachable. That points to a network failure, and is no evidence of lost disks. */
 export function areTooManyAway({
   safekeeperCount,
   unreachableCount,

@@ -16,8 +16,8 @@ import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
 /**
- * The timeout of the first test whether the compute is alive. It is short, because other timelines wait meanwhile. After a failed test,
- * `HEARTBEAT_TIMEOUT_MS` applies.
+ * A test checks whether the compute is alive, and this is the timeout of the first attempt. It is short, because other timelines wait
+ * meanwhile. After a failed attempt, `HEARTBEAT_TIMEOUT_MS` applies.
  */
 const FIRST_PROBE_MS = 1_200;
 /**
@@ -75,9 +75,9 @@ export function planUnfencedCopy(
 }
 
 /**
- * Whether the last intact replica has all of the compute's commits. The proof is that, for a period of `LEVEL_MS`, the compute was shown to
- * be alive and the replica's commit_lsn did not move. A compute sends any outstanding WAL before it sends a heartbeat. So if the replica
- * had lacked a commit, commit_lsn would have moved in that period.
+ * Whether the last intact replica has all of the compute's commits. That is proven if, for `LEVEL_MS`, the compute was alive and the
+ * replica's commit_lsn did not move. A compute sends any outstanding WAL before it sends a heartbeat. So if the replica had lacked a
+ * commit, commit_lsn would have moved in that period.
  */
 function isLevelWithCompute({ memory }: PlanInput, { id }: Witness): boolean {
   const heard = memory.positions.get(id)?.heard;

@@ -14,7 +14,7 @@ export interface ArchivedReplica extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The witness with the most advanced log, as last read before the command `install` puts a snapshot archive on a disk. */
+/** The witness with the most advanced log. The command `install` reads this state just before it puts a snapshot archive on a disk. */
 export interface ComparedDonor extends LogEnd {
   readonly id: SafekeeperId;
   readonly termHistory: TermHistory;
@@ -39,7 +39,7 @@ export function refuseArchive(archive: ArchivedReplica, donor: ComparedDonor): s
 /** Returns an error message if the archive may belong to another history than the peers' replicas. */
 function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
   if (archive.generation > donor.generation) {
-    return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;
+    return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}. Either a membership change has not reached the peers yet, or their disks were rolled back.`;
   }
   // If no peer has any WAL, all peers may have lost theirs. There is then nothing to compare with, so the archive may be outdated.
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {

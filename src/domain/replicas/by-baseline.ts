@@ -29,7 +29,7 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
   if (beginsEarlier(log, baseline))
     return 'it is from before the timeline was rescued or created again, and has another history';
   if (kind === 'Other')
-    return `it has another history from ${formatLsn(sharedLsn)} on, in place of WAL that was committed`;
+    return `from ${formatLsn(sharedLsn)} on, it has another history instead of the WAL that was committed`;
   if (sharedLsn >= baseline.commitLsn) return undefined;
   return `its WAL ends at ${formatLsn(sharedLsn)}, though all members once had the commits up to ${formatLsn(baseline.commitLsn)}`;
 }
@@ -75,8 +75,8 @@ export function judgeByBaseline(
 }
 
 /**
- * Extends the baseline by the witnesses' newer commits, and then compares the replicas with it again. The second comparison is needed
- * because witnesses may contradict each other in the newly added WAL.
+ * Adds the witnesses' newer commits to the baseline, and then compares the replicas with the extended baseline. This second comparison is
+ * needed because witnesses may contradict each other in the newly added WAL.
  */
 export function extendBaseline(
   known: Baseline | undefined,
@@ -101,8 +101,8 @@ export function extendBaseline(
   const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
   const { endLsn, term, terms } = isNews ? read : known;
   const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
-  // `readAtMs` says when the timeline was last known to have no commit after `endLsn`. So if no new commit was found, advance that time
-  // only if enough replicas were read, because the unread replicas may have later commits.
+  // `readAtMs` is the last time at which the timeline's commits were known to end at `endLsn`. If no new commit was found, advance
+  // `readAtMs` only if enough replicas were read. An unread replica may have later commits.
   const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
   const reached = logs.filter((log) => relate(read, log).kind !== 'Other');
   const fingerprint = lastUpTo(endLsn, [known?.fingerprint, ...reached.map((log) => soundFingerprint(read, log))]);
@@ -123,9 +123,9 @@ function soundFingerprint(history: History, log: Log) {
 }
 
 /**
- * Stores in the baseline the start LSN, the commit position and the generation that all members have. `witnesses` must be all members. If
- * the members report different start LSNs, the start is stored as unknown. That can happen if one replica comes from an old version of
- * Neon, which did not store the start, and a compute has created another replica again.
+ * Updates the baseline with what all members have in common: start LSN, commit position and generation. Every member must be in
+ * `witnesses`. If the members report different start LSNs, the start is stored as unknown. That can happen if a compute has created one
+ * replica again, while another replica comes from an old version of Neon that did not store the start.
  */
 export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
   const statuses = witnesses.map(({ status }) => status);

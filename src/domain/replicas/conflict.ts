@@ -31,15 +31,15 @@ const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
  * Looks for a new conflict: two committed histories between which nobody has decided yet. Returns the baseline, cut back to the LSN at
  * which the two histories diverge. Undefined if there is no new conflict.
  *
- * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. That is normally not
- * treated as a conflict, and those replicas merely count as hollow. No repair overwrites their WAL all the same: that WAL was committed, so
- * a majority of the members has had it, and too few witnesses are left for a repair. But the later history does count as a conflict in two
- * cases:
+ * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. Normally this is no
+ * conflict, and those replicas merely count as hollow. Their WAL is still safe from repairs: it was committed, so a majority of the members
+ * has had it, which leaves too few witnesses for a repair. The later history does count as a conflict in two cases:
  * - There are enough witnesses for a repair after all (`mayRepair`).
  * - The pageserver seems to have read the later history: the pageserver's position is at the end of that history, and before the end of the
  *   baseline.
- * If Neon has already replaced one history by another (`replacedBytes`), only the second case applies. It can then apply to the replaced
- * history too, because a crash can take the pageserver back to that history.
+ *
+ * If Neon has already replaced one history by another (`replacedBytes`), only the second case counts. That case is then checked for the
+ * replaced history too, because a crash can take the pageserver back to the replaced history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -101,10 +101,11 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Assumes that a pageserver at `ingestedLsn` has another history than this log, and estimates where the two histories diverge. The
- * estimate is the start of the log's last term before `ingestedLsn`. That term may even be the log's first, because a compute may have
- * begun the timeline again while no operator was watching. Undefined if no term begins before `ingestedLsn`, or if the log has no
- * commits after `ingestedLsn`.
+ * Assumes that a pageserver at `ingestedLsn` has another history than this log, and estimates where the two histories diverge. The estimate
+ * is the start of the log's last term before `ingestedLsn`. Even the log's very first term qualifies, because a compute may have created
+ * the timeline anew while no operator was watching.
+ *
+ * Undefined if no term begins before `ingestedLsn`, or if the log has no commits after `ingestedLsn`.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -126,8 +127,8 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
 }
 
 /**
- * Whether the pageserver may have read its WAL from one of `logs` that has another history than `survivor`, the replica that a rescue would
- * keep. That is possible only while the pageserver's position is before the survivor's last commit.
+ * Whether the pageserver may have followed another history than that of `survivor`, the replica that a rescue would keep. `logs` are the
+ * replicas that it could have read. That is possible only while the pageserver's position is before the survivor's last commit.
  */
 export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
   const { highestLsn } = ingested;
@@ -139,11 +140,12 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * Where the log diverges from the baseline. Undefined if that is not known exactly, because the log may have diverged before the oldest
- * term that the baseline keeps.
+ * Where the log diverges from the baseline. Undefined if the exact LSN is unknown: the baseline keeps only its last few terms, and the log
+ * may have diverged before them.
  *
- * A log that begins later than the baseline diverges at its own beginning. Such a log is compared with the logs that fit the baseline
- * (`fitting`) first, and with the baseline itself last. Those logs have complete term histories, and may have later commits.
+ * A log that begins later than the baseline diverges at its own beginning. Such a log is compared first with `fitting`, the logs that fit
+ * the baseline, and only then with the baseline itself. The reason is that the logs in `fitting` have complete term histories, and may have
+ * later commits than the baseline.
  */
 function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
   if (known === undefined) return undefined;
@@ -172,7 +174,7 @@ function cutBack(
   { lsn: endLsn, own, other, fingerprint }: Fork,
   logs: readonly [Log, ...Log[]],
 ): Baseline {
-  // A log that begins at the fork does not know which terms wrote the WAL before it.
+  // If the log begins at the fork, its term history lacks the terms before the fork. Take those terms from the baseline.
   const terms = beginsLater(logs[0], known)
     ? known.terms.filter((each) => each.lsn < endLsn)
     : baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms;
@@ -189,8 +191,8 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits that conflict with the baseline, and the log would lose against the baseline's history. False if a person has
- * already given those commits up. The log loses in two cases:
+ * Whether the log has commits that conflict with the baseline, and the baseline's history overrules them. False if a person has already
+ * given those commits up. The baseline's history overrules the log in two cases:
  * - Where the two histories diverge, the baseline's WAL was written in a later term than the log's.
  * - In an election, a replica with the baseline's WAL would count as more advanced than the log.
  */
@@ -205,8 +207,8 @@ export function hasOverruledCommits(known: Baseline, log: Log): boolean {
 }
 
 /**
- * Stores where the commits of each conflicting history end, if a compute has made more commits since the conflict was found. Without this,
- * a rescue's plan would state too small a loss once the replicas with those commits are lost too.
+ * Updates where the commits of each conflicting history end. A compute may have made more commits since the conflict was found. If the
+ * replicas with those commits were then lost too, a rescue's plan would understate the loss without this update.
  */
 export function withConflictEnds(known: Baseline | undefined, logs: readonly ReplicaStatus[]): Baseline | undefined {
   if (known?.conflict === undefined) return known;

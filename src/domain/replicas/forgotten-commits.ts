@@ -27,10 +27,12 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // If the pageserver's position is unknown, it depends on the cause whether the safekeepers' reports (`told`) may raise the owed LSN:
-  // - If `spec.pageservers` is not set, they may not. The replicas would stay hollow until a rescue, and that rescue could not run.
-  // - If a pageserver merely has not responded yet, they may. A waiting compute starts as soon as that pageserver is back, and could
-  //   overwrite the lost commits before the operator has read the pageserver's position.
+  // The safekeepers' reports (`told`) can raise the owed LSN. If the pageserver's position is unknown, the reason decides whether they
+  // count:
+  // - If `spec.pageservers` is not set, the reports are ignored. Otherwise the replicas would stay hollow until a rescue, and no rescue can
+  //   run without that setting.
+  // - If a pageserver merely has not responded yet, the reports count. A waiting compute starts as soon as that pageserver is back, and
+  //   could overwrite the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -47,9 +49,10 @@ export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatu
 }
 
 /**
- * Updates the baseline's `owedLsn`. `shownLsn` is known to be committed, but no reported replica reaches it. It is stored while some member
- * reports no replica, because that member is unreachable or has lost its disk. If the member returns with a replica, even one from an old
- * disk, that replica's WAL is compared with the stored LSN. `owedLsn` is cleared once a replica reaches it.
+ * Updates the baseline's `owedLsn`. `shownLsn` is an LSN that is known to be committed, but that no reported replica reaches. It is stored
+ * as `owedLsn` if some member reports no replica, for example because that member is unreachable or has lost its disk. If the member
+ * returns with a replica, even one from an old disk, that replica's WAL is compared with `owedLsn`. `owedLsn` is cleared once a replica
+ * reaches it.
  *
  * Storing the LSN as that member's own commit position would be wrong. The member would then count as hollow whenever it lacks the commit,
  * although a single member that lacks a commit may merely lag.
@@ -98,10 +101,11 @@ export function withForgottenCommits(
 }
 
 /**
- * Returns the baseline's term as the last term before the commits were lost, if the baseline has an owed LSN and a compute is streaming.
- * Otherwise returns undefined, and the caller uses the terms that are stored for the replicas. Those terms are unreliable while a compute
- * streams, because the compute may have been elected as soon as the absent members returned, before the operator read them. The terms that
- * are stored for those members may then already be from after the loss.
+ * The last term from before the commits were lost. If the baseline has an owed LSN and a compute is streaming, the result is the baseline's
+ * term. Otherwise it is undefined, and the caller uses the terms that are stored for the replicas.
+ *
+ * The replicas' stored terms are unreliable while a compute streams. Say that some members were unreachable, and elected the compute as
+ * soon as they returned. The operator has then read those members only after the election, and has stored terms from after the loss.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

@@ -21,8 +21,8 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 /**
  * Whether the replica must stay hollow until it is proven to continue the pageserver's history. Say that all replicas were behind the
  * pageserver, and a compute has since filled this replica past the pageserver's position. The compute's WAL may differ from the WAL that
- * was lost. Either of two facts proves that it does not: the replica has the pageserver's last commit, or every shard has advanced since
- * the loss was found.
+ * was lost. The WAL counts as the same if the replica has the pageserver's last commit, or if every shard has advanced since the loss was
+ * found.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -77,8 +77,8 @@ function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undef
 }
 
 /**
- * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has sent the
- * witness WAL again after a loss, or if a new compute may have overwritten commits on the witness.
+ * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has refilled the
+ * witness after a loss, or if a new compute may have overwritten commits on the witness.
  */
 export function judgeByShortfall(
   baseline: Baseline | undefined,
@@ -122,8 +122,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
 }
 
 /**
- * Whether the timeline may just be new, and has lost nothing: no replica has WAL, and the pageserver has read none since the timeline was
- * created. Empty replicas are normal then, because a starting compute creates them before it writes.
+ * Whether the replicas may be empty merely because the timeline is new: no replica has WAL, and the pageserver has read no WAL since the
+ * timeline was created. Empty replicas are normal then, because a starting compute creates them before it writes.
  */
 function mayBeNew({ isUnwritten, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
   // `isUnwritten` is undefined if the operator has restarted and has not read the pageserver yet. In that case rely on `shortfall`, the

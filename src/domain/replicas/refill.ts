@@ -29,7 +29,7 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
     if (!isWitness(replica) || input.recorded.get(replica.id)?.isHollow !== true) return replica;
     const { flushLsn } = replica.status;
     if (flushLsn >= committed) return replica;
-    const message = `its WAL ends at ${formatLsn(flushLsn)}, before ${formatLsn(committed)}, which is committed`;
+    const message = `its WAL ends at ${formatLsn(flushLsn)}, so it lacks the WAL up to ${formatLsn(committed)}, which is committed`;
     return { ...replica, state: 'Hollow', message };
   });
 }
@@ -55,9 +55,11 @@ export function isBarred({ status }: Replica, { membership }: Members): boolean 
 }
 
 /**
- * The plan for getting a connected compute to send a hollow replica its missing WAL. The plan either waits for the compute, or prepares or
- * raises a fence. Undefined if no compute can send that WAL, if the operator may not raise the fence, or if waiting and a fence have not
- * helped. `planUnusable` then usually plans a repair.
+ * The plan for getting a connected compute to send a hollow replica its missing WAL. The plan is to wait for the compute, to prepare a
+ * fence, or to raise a fence. In these cases the result is undefined, and `planUnusable` then usually plans a repair:
+ * - No compute can send the missing WAL.
+ * - The operator is not allowed to raise a fence.
+ * - Neither waiting nor a fence has helped.
  */
 export function planRefill(
   input: PlanInput,
@@ -84,8 +86,8 @@ export function planRefill(
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
-      // Along with the configuration, give the hollow replica the highest term of all members. That keeps the replica from voting in an
-      // election of a lower term. When such an election began, the other members may still have lacked commits.
+      // Send the hollow replica the membership configuration, and also the highest term of all members. The term keeps the replica from
+      // voting in an older election, which may have begun while the other members still lacked commits.
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
@@ -129,9 +131,9 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
 }
 
 /**
- * Whether every witness has WAL from a compute that was elected after the fence. Each witness then has all WAL that the hollow replica's
- * member had acknowledged before it lost its replica. Later commits reach all witnesses too, because the hollow replica acknowledges
- * nothing, and so cannot be part of a commit's majority.
+ * Whether every witness has WAL from a compute that was elected after the fence. If so, each witness has all WAL that the lost replica had
+ * acknowledged. Later commits reach all witnesses too: the hollow replica that took the lost one's place acknowledges nothing, and so
+ * cannot be part of a commit's majority.
  */
 function haveWalAfter(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);
@@ -150,7 +152,7 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
   if (isWaiting) {
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
     const prevention =
-      'To keep computes from creating empty replicas, begin their setting neon.safekeepers with g#N: (N is the generation).';
+      'To keep computes from creating empty replicas, start the value of their setting neon.safekeepers with g#N: (including the colon). N is the generation.';
     return (
       `Safekeeper ${hollow.id}: ${hollow.message}. The replica has no vote, because it lacks the timeline's membership configuration. The ` +
       `operator raises the members' term and sends the configuration, and then the compute sends this replica its missing WAL. ${missing}.${isNew ? ` ${prevention}` : ''}`

@@ -4,8 +4,8 @@ import type { Planned } from '../recovery/recovery-plan.ts';
 import { isConnected } from '../recovery/fence.ts';
 
 /**
- * The member whose pod has to be restarted, because only `restore` can replace its replica: the replica exists but is bad, or
- * safekeepers cannot pull it. Undefined if the other members include too few witnesses for a safe copy.
+ * The member whose pod has to be restarted, because only `restore` can replace its replica. That is the case if the replica exists but is
+ * bad, or if the replica is lost and pulls do not succeed. Undefined if the other members include too few witnesses for a safe copy.
  */
 export function repairTarget(planned: Planned): SafekeeperId | undefined {
   const { members, replicas, plan } = planned;

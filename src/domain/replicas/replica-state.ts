@@ -25,8 +25,8 @@ export interface Replica {
   /** A message that says why the replica is not `Present`; empty if it is. */
   readonly message: string;
   /**
-   * Set for a lost replica that was present until its safekeeper crashed. The replica's directory may still be on the disk, and would
-   * then make every pull fail.
+   * Set for a lost replica that was present until its safekeeper crashed. The replica's directory may still be on the disk. If it is, every
+   * pull fails.
    */
   readonly mayBeUnloaded?: boolean;
   /**
@@ -122,8 +122,8 @@ function judge(
 }
 
 /**
- * The replicas that seem to be hollow or to lag, but perhaps only because they were read before their peers, and the WAL advanced in
- * between. These replicas have to be read again before they are judged. Otherwise a busy timeline would raise false alarms.
+ * The replicas that must be read again before they are judged. They seem to be hollow or to lag, but they were read before their peers, and
+ * the WAL may have advanced in between. Without a second read, a busy timeline would raise false alarms.
  */
 export function readTooEarly(observation: Observation): SafekeeperId[] {
   const readings = [...observation.values()];

@@ -10,8 +10,8 @@ import type { Replica } from './replica-state.ts';
 // its safekeeper restarts.
 
 /**
- * The plan to replace a sealed replica by a restart of its safekeeper; undefined if the replica is not sealed. Call it only when
- * `restore` would be able to copy. `acceptedLoss` is the id of a person's decision that lets `restore` copy although the quorum is lost.
+ * Plans to restart a safekeeper, so that `restore` replaces its sealed replica. Undefined if the replica is not sealed. Call this function
+ * only if `restore` would be able to copy. `acceptedLoss` is the id of a person's decision to allow the copy despite a lost quorum.
  */
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;

@@ -25,9 +25,9 @@ export function findDetached(
 }
 
 /**
- * Finds a witness that keeps another member from being restarted. `others` are all witnesses except the member that is to restart. A
- * witness is returned if it has received no WAL from the running compute for a long time, and the remaining witnesses in `others` are no
- * majority. Commits would then stop during the restart. Waiting does not help, because the compute may not even know that witness.
+ * Finds a witness that gets no WAL, and so blocks the restart of another member. `others` are all witnesses except the member that is to
+ * restart. Returns a witness that has long received no WAL from the running compute, if the rest of `others` are too few for a majority.
+ * Commits would then stop during the restart. Waiting does not help, because the compute may not even know that witness.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

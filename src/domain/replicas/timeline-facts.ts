@@ -43,8 +43,8 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether, at any time since the timeline last had a quorum, outdated replicas were in a position to elect a new compute. The fact is
-   * stored because such a compute may keep running after those replicas are lost too, and the operator may never have seen the compute.
+   * Whether outdated replicas could have elected a new compute at any time since the timeline last had a quorum. The fact is stored because
+   * the operator may never see such a compute, which can keep running even after the outdated replicas are lost too.
    */
   readonly hadOutdatedVoters: boolean;
   /** The members whose replica was last seen to be hollow. Likewise, `damaged` lists those whose replica was last seen to be damaged. */
@@ -130,7 +130,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
   return {
     ...before,
     // If the members are unknown now and a member was replaced, keep the last known members. Say that safekeeper 4 has taken the place of
-    // safekeeper 3, and somebody then names 5 as the successor in `spec.replace`. Only this list still shows that 4 is a member.
+    // safekeeper 3, and somebody then changes `spec.replace` to name 5 as the successor of 3. Only the stored members then show that 4 is a
+    // member.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -217,8 +218,8 @@ export function learnPositions(
 }
 
 /**
- * The position to store for a hollow replica: the one from before it became hollow. The next read is compared with the stored position, so
- * a replica that went back would look healthy if its lower position were stored.
+ * The position to store for a hollow replica: the position from before the replica became hollow. The next read is compared with the stored
+ * position. So if the current, lower position were stored, the replica would look healthy at the next read.
  *
  * There is one exception. If Neon has switched to a new history, all replicas of that history count as hollow until a person's decision is
  * carried out. A compute may commit on them meanwhile, so their stored commit position is raised with those commits. `restore` needs that

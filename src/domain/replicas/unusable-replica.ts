@@ -68,7 +68,7 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   });
   if (halfway === undefined) return undefined;
   const { id } = halfway;
-  const message = `Safekeeper ${id} does not load its new copy of the timeline, because the request that made the copy was interrupted.`;
+  const message = `Safekeeper ${id} has copied the timeline, but does not load the copy, because the pull was interrupted at its last step.`;
   return {
     ...blocked('ReplicaCorrupt', message, 'RestartSafekeeper', { kind: 'CopyNotLoaded', id }),
     restart: { id, needsRestore: false },

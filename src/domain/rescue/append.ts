@@ -8,10 +8,10 @@ import { finish, requireQuorum, seededOf } from './take-over.ts';
 import { save } from './transitions.ts';
 
 /**
- * The step of the phase `Appending`: writes one WAL record that changes no data to the seeds, as a compute would after its election.
- * Postgres can start only if the pageserver knows where the last WAL record begins, and a pageserver forgets that LSN in a crash. The
- * pageserver knows it again once it has read the rescue's record. Each attempt writes the same bytes, and only to seeds that have no other
- * WAL.
+ * The step of the phase `Appending`: writes one WAL record to the seeds, as a compute would after its election. The record changes no data.
+ * It is needed because Postgres can start only if the pageserver knows where the last WAL record begins, and a pageserver forgets that LSN
+ * in a crash. Once the pageserver has read the new record, Postgres can start again. Each attempt writes the same bytes, and only to seeds
+ * that have no other WAL.
  */
 export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending'>): RescueStep {
   const { pageserver, replicas, wallTimeMs } = input;

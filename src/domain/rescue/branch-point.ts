@@ -13,15 +13,14 @@ type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
  * The LSN at which a new branch should begin if the timeline cannot be rescued. Normally that is the position of the slowest shard. If the
  * pageserver has joined two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the first history.
  *
- * Shards at different positions may have read different WAL even before that LSN. So for such shards, the branch begins at the lowest LSN
- * that any of these cases gives:
- * - The timeline has two histories, and it is unknown which of them the pageserver has. This case gives the LSN at which the two diverge.
- * - One history has replaced another, and the slowest shard has not passed the end of the replaced history, so that a shard may still have
- *   that history. This case gives the LSN at which the two diverge.
+ * If the shards are at different positions, they may have read different WAL even earlier. Each of the following cases then sets a limit,
+ * and the branch begins no later than the lowest limit:
+ * - The timeline has two histories, and it is unknown which of them the pageserver has. The limit is the LSN at which the two diverge.
+ * - One history has replaced another, and the slowest shard has not passed the end of the replaced history. So a shard may still have the
+ *   replaced history. The limit is the LSN at which the two diverge.
  * - The rescue is in `Resuming`, and the slowest shard has not passed the position that the furthest shard had when the rescue was planned.
- *   So it is not proven that all shards read the WAL of the compute that writes to the seeds. This case gives the LSN at which the seeds
- *   begin.
- * - A compute could have started on outdated replicas. This case gives the last LSN at which the shards are known to agree.
+ *   So some shards may not have read the WAL that a compute writes to the seeds. The limit is the LSN at which the seeds begin.
+ * - A compute could have started on outdated replicas. The limit is the last LSN at which the shards are known to agree.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,
@@ -52,9 +51,9 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The id of the branch that the status advises. Creating a branch with this id retires the timeline. The id changes with the advised LSN,
- * so a branch that follows outdated advice does not retire the timeline. If a person has to choose the LSN, the id stays the same whatever
- * the operator learns meanwhile.
+ * The id that the status advises for a new branch. Creating a branch with this id retires the timeline. The id changes whenever the advised
+ * LSN changes, so a branch that was created from outdated advice does not retire the timeline. If a person has to choose the LSN, the id
+ * does not depend on any LSN, and so stays the same.
  */
 export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<typeof branchPointOf>): string {
   const isChosenByPerson = doubtAboutShards(...facts)?.kind === 'Unproven';

@@ -34,9 +34,9 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
  * result is the furthest.
  *
  * Say that the survivor has WAL up to 0/500, and a branch begins at 0/400, after the pageserver's last upload. A safekeeper may forget its
- * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL. If it
- * lacks the WAL up to 0/400, now or after its next crash, it therefore cannot get that WAL from the survivor. The branch would then wait
- * for ever, unless a compute or the rescue raises the survivor's commit position again.
+ * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL, so the
+ * survivor cannot give it the WAL up to 0/400. If the pageserver lacks that WAL, now or after its next crash, the branch waits until a
+ * compute or the rescue raises the survivor's commit position.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -81,9 +81,7 @@ export function copySurvivor(input: RescueInput, rescue: SurvivorRescueIn<'Copyi
   return remove(input, bad);
 }
 
-/**
- * Whether a compute is still sending the replica the WAL that it lacks. False for a damaged replica: new WAL does not mend its old files.
- */
+/** Whether a compute is still sending missing WAL to the replica. False for a damaged replica, because new WAL does not mend old files. */
 function isBeingRefilled({ memory, nowMs }: RescueInput, { id, state, status }: Replica): boolean {
   return status !== undefined && state !== 'Damaged' && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS;
 }

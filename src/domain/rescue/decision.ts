@@ -109,8 +109,8 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
     lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
-    // Without a survivor, the pageserver must have stopped advancing. If the pageserver advances although no member has WAL for it,
-    // safekeepers other than the members are serving the timeline.
+    // Without a survivor, the pageserver must have stopped advancing. If it still advances although no member has WAL to send, the WAL must
+    // come from safekeepers that are not known as members.
     (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
   );

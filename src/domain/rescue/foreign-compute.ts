@@ -43,8 +43,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
   // If a compute has replaced known WAL, the baseline already describes that compute's history. `followed` lists the replicas whose WAL
-  // continues this baseline. `contradicts` below never reports the last term of such a replica as foreign, even if a replica with the
-  // replaced history has the same term number.
+  // continues this baseline. Their last terms are not foreign, so `contradicts` below skips these terms, even in a replica that has the
+  // replaced history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
@@ -74,11 +74,12 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Whether a compute streams to a replica whose WAL differs from the pageserver's, in a term that the pageserver's history may have too.
- * Only the bytes of the WAL then reveal the compute. A term can occur twice in two ways:
+ * Whether a compute streams to a replica whose WAL differs from the pageserver's, in a term that may also occur in the pageserver's
+ * history. Terms cannot reveal such a foreign compute; only the bytes of the WAL can. A term can occur twice in two ways:
  * - The replica is older than the seeds of the last rescue, and another compute has got the same term on those seeds.
- * - Rolled-back disks have elected a second compute in the baseline's term. The compute with the pageserver's history can stream to such a
- *   replica too. So the sign counts only if no replica with that history has a compute in this term.
+ * - Rolled-back disks have elected a second compute in the baseline's term. The first compute, which has the pageserver's history, can
+ *   stream to those disks too. So the result is true only if all replicas that have a streaming compute in this term differ from the
+ *   pageserver.
  */
 function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): boolean {
   const isWritten = (each: ReplicaStatus) => each.compute === 'Streaming' && each.term === log.lastLogTerm;
@@ -116,10 +117,10 @@ export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTe
 }
 
 /**
- * Whether the foreign compute would go on writing on copies of this replica. Disks that have forgotten their votes can elect that compute
- * in the same term in which another compute wrote the replica's last WAL. If the copies then elected the foreign compute, it would mistake
- * their WAL for its own, and append its different history to that WAL. Seeds are safe from that, because their term history never names the
- * foreign compute's term.
+ * Whether the foreign compute would go on writing on copies of this replica. The danger arises if disks that have forgotten their votes
+ * elected the foreign compute in a term that was already used: the term of this replica's last WAL. If the copies then elected the foreign
+ * compute, it would mistake their WAL for its own, and append its different history to that WAL. Seeds are not in this danger, because
+ * their term history never names the foreign compute's term.
  */
 export function invitesForeignCompute({ lastLogTerm }: ReplicaStatus, foreignTerm: Term | undefined): boolean {
   return lastLogTerm === foreignTerm;

@@ -14,8 +14,8 @@ export interface Rest {
 
 export interface Watch {
   /**
-   * The last time that the operator read the replicas and found the timeline idle. Only a read by the running operator process counts.
-   * After a read by a previous process, there may have been a time in which no operator watched the timeline.
+   * The last read of the replicas that found the timeline idle. Only reads by the current operator process count, because the timeline may
+   * have gone unwatched between two processes.
    */
   readonly lastRead: Rest | undefined;
   /** How long the operator takes to read every timeline once, in ms. */

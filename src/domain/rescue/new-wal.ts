@@ -21,8 +21,8 @@ import { plant } from './planting.ts';
 // What a rescue with seeds does when it finds WAL that was unknown when the rescue was planned.
 
 /**
- * Moves to the phase `Resuming` if a compute was elected on the seeds. A member that the rescue has excluded gets its seed first, because
- * nothing but the rescue can create a replica over that member's tombstone.
+ * Moves to the phase `Resuming` if a compute was elected on the seeds. If the rescue has excluded a member, a seed is created on that
+ * member beforehand. The exclusion has left a tombstone there, and only the rescue can create a replica in spite of it.
  */
 export function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
@@ -37,8 +37,9 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 
 /**
  * Whether a compute was elected on the replica, but then failed to start. The signs are that the replica has no WAL, and that either the
- * compute is gone or Postgres cannot start at the pageserver's position. The rescue replaces such a replica, and still searches remote
- * storage. The result is false in a pod with `restore`, because `restore` creates no seed after any election.
+ * compute is gone or Postgres cannot start at the pageserver's position. The rescue then goes on searching remote storage for WAL, and
+ * replaces the replica. The result is always false in a pod with `restore`, because `restore` refuses to create a seed once a compute has
+ * been elected.
  */
 function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Holder): boolean {
   const isEmpty = !hasWal(status) && status.termHistory?.every(({ lsn }) => lsn === rescue.lsn) === true;
@@ -46,9 +47,10 @@ function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Hold
 }
 
 /**
- * Takes an election out of a seed's term history, so that the replica counts as an unused seed again. This is for seeds that an earlier
- * rescue has left on a minority of the members, if a compute was elected on them but wrote nothing. No further seed is created while a
- * member has a seed with an election. So without this step, the seeds would never become a majority.
+ * Takes an election out of a seed's term history, so that the replica counts as an unused seed again.
+ *
+ * Say that an earlier rescue has left seeds on a minority of the members, and a compute was elected on them but wrote nothing. No further
+ * seed is created while any seed's term history shows an election. So without this step, the seeds would never become a majority.
  */
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
@@ -65,9 +67,9 @@ function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): R
 }
 
 /**
- * If `step` would ask a person to move a replica away, but enough disks have returned intact for an ordinary recovery, abandons the rescue
- * instead. One of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage.
- * The rescue goes on all the same in two cases:
+ * Abandons the rescue if `step` would ask a person to move a replica away, although enough disks have returned intact for an ordinary
+ * recovery. One of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage.
+ * The rescue is not abandoned in two cases:
  * - It can no longer be cancelled.
  * - It has excluded a member. Only a seed can be created over that member's tombstone, so an ordinary recovery would fail there.
  */
@@ -143,9 +145,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
 
 /**
  * Makes the pageserver read a replica's WAL even though a compute was just elected on that replica. Such an election can happen when
- * `restore` puts a replica back from quarantine. The replica and the first seed form a majority, and can elect a waiting compute before the
- * operator has seen the replica. As long as that compute has committed nothing, the replica's WAL up to the start of the compute's term is
- * still usable.
+ * `restore` puts a replica back from quarantine. If the rescue has already created a seed on another member, the replica and the seed form
+ * a majority. They can then elect a waiting compute before the operator has seen the replica. As long as that compute has committed
+ * nothing, the replica's WAL up to the start of the compute's term is still usable.
  */
 function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
   const { baseline, managed } = input;
@@ -172,8 +174,8 @@ function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean 
 
 /**
  * Returns a refusal in place of `step` if that step would restart a pod in vain: `restore` creates no seed while a peer has WAL after the
- * seed's LSN. The pageserver cannot read that WAL first: `followNewWal` runs before this function, and has already let the pageserver read
- * every replica that it can read.
+ * seed's LSN. Letting the pageserver read that WAL first is not an option. `followNewWal` runs before this function, and would already have
+ * done so if the pageserver could read the WAL.
  */
 export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'Restart' || step.seed === undefined) return step;

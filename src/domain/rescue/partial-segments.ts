@@ -4,8 +4,8 @@ import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import type { Seed } from './seed.ts';
 
 // Decides which partial segments in remote storage a rescue may use as the WAL after the pageserver's position ("A rescue" in
-// docs/internals/rescue.md). Nobody deletes the partial segments of a lost disk, so the bucket may have some from every history that the
-// timeline has had.
+// docs/internals/rescue.md). When a disk is lost, its partial segments stay in remote storage. So remote storage may have partial segments
+// from every history that the timeline has had.
 
 /** What the file name of a partial segment says about the replica that uploaded it. */
 export interface UploadedLog {

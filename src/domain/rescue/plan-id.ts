@@ -4,13 +4,14 @@ import { formatTenantTimelineId, type SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';
 import { type Draft, type EarlierPlan, lostBytesOf, type RescueInput, type RescueRefusal } from './rescue-plan.ts';
 
-// Gives a rescue's plan its id. A person's decision names that id, and so holds only for the loss that the person has seen.
+// Computes the id of a rescue's plan. A person's decision has to name that id, so the decision is valid only for the loss that the plan
+// showed.
 
 const ID_HEX_DIGITS = 12;
 
 /**
- * Computes the plan's id: a hash of the timeline, the LSN up to which WAL is kept, and all that is given up. If the plan differs from the
- * earlier plan only by keeping more WAL, it keeps the earlier id, so that a person's decision stays valid.
+ * Computes the plan's id: a hash of the timeline, the LSN up to which WAL is kept, and all that is given up. If the only difference from
+ * the earlier plan is that more WAL is kept, the id stays the same, so that a person's decision stays valid.
  */
 export function identify(
   { timeline, members, replicas, decision, baseline }: RescueInput,
@@ -70,10 +71,12 @@ export function withoutGrowingLoss(
 }
 
 /**
- * Adds the id of the last rescue to the salt, unless the salt contains that id already. The salt is hashed into a plan's id. It is the last
- * value of the annotation `safekeeper.dev/rescue` that the operator has handled, so it does not change when `autoRescue` begins a rescue
- * without an annotation. If an idle timeline were then lost again, the new plan would get the id of the last rescue, and what is stored
- * about that rescue would be applied to the new one.
+ * Adds the id of the last rescue to the salt, unless the salt contains that id already.
+ *
+ * The salt is hashed into a plan's id, so that each loss gets a new id. The salt is the last value of the annotation
+ * `safekeeper.dev/rescue` that the operator has handled. But `autoRescue` begins a rescue without an annotation, and so leaves the salt
+ * unchanged. If an idle timeline were then lost again, the new plan would get the id of the last rescue. The stored state of that rescue
+ * would be mistaken for the state of the new one.
  */
 export function withLastRescue(salt: string, lastId = ''): string {
   return salt.includes(lastId) ? salt : `${salt} ${lastId}`;

@@ -39,8 +39,8 @@ const RESCUED: ReadonlySet<string> = new Set([
 
 /**
  * Whether the timeline needs a rescue: too few witnesses are left for a recovery, and at least one replica is known to be lost or bad.
- * Members that are merely unreachable call for no rescue. The exception is that the stored plan, `earlier`, has a `foreignTerm`. The
- * timeline then keeps a plan while the members are unreachable, because nothing but the plan stores that term.
+ * Members that are merely unreachable call for no rescue. There is one exception: if the stored plan, `earlier`, has a `foreignTerm`, the
+ * timeline keeps a plan even while the members are unreachable, because nothing but the plan stores that term.
  */
 export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
   return (
@@ -119,8 +119,8 @@ function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): Rescue
 
 /**
  * The members whose replica a rescue with seeds has to delete, because no `restore` can move it to quarantine. Deleting an empty replica
- * needs no consent. But an empty replica is listed too if a compute has connected to it and another listed replica has WAL. The compute may
- * copy that outdated WAL to the empty replica at any moment.
+ * needs no consent. But an empty replica is listed too if it could get WAL at any moment. That is the case if a compute has connected to
+ * it, and another listed replica has outdated WAL for that compute to copy.
  */
 function replicasToDelete({ replicas, managed }: RescueInput): SafekeeperId[] {
   const logs = replicas.flatMap(({ id, status }) =>

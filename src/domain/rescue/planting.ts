@@ -14,7 +14,8 @@ import type { Holder } from '../history/windows.ts';
 
 /**
  * The order in which members get seeds. The order matters because any majority of replicas can elect a waiting compute.
- * 1. Members that still have a replica from before the loss. That replica would form a majority with a seed on another member.
+ * 1. Members that still have a replica from before the loss. If another member got its seed first, that seed and the old replica would form
+ *    a majority.
  * 2. Sealed members with a replica in quarantine, beginning with the replica that has the most WAL. `restore` can then put that replica
  *    back while no other member can vote.
  * 3. Members whose pod may have a replica in quarantine without reporting it.
@@ -29,7 +30,7 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 }
 
 /**
- * The next step that gives the members their seeds in the given order; undefined once all have one.
+ * Gives the members their seeds in the given order. Returns the next step, or undefined once every member has a seed.
  *
  * There is one exception to that order. Say that a majority of the members has replicas already, and the next step would restart a pod that
  * has all WAL up to the seeds' position. Members with neither a replica nor a seal then get their seeds first. Otherwise the timeline would
@@ -66,7 +67,7 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 /**
  * The next step that keeps a compute from being elected before all seeds are ready. Outdated replicas are removed, because a majority of
  * them could elect a compute. Members without a replica or a seal are excluded, because a compute would create an empty replica there. That
- * empty replica would form a majority with the relay or with a seed.
+ * empty replica would form a majority with a relay or a seed on another member.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -83,9 +84,9 @@ export function keepComputesAway(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Deletes an empty replica at the pageserver's position, which a compute or an earlier rescue has created, before `restore` searches remote
- * storage. Such a replica looks like the seed that `restore` creates when it has found no WAL, so the search would count as done. The
- * replica stays if a connected compute could start on it.
+ * Deletes an empty replica at the pageserver's position before `restore` searches remote storage. A compute or an earlier rescue may have
+ * created such a replica. If `restore` finds no WAL, it creates a seed that looks just the same. So the rescue would mistake the empty
+ * replica for that seed, and skip the search. The replica is not deleted if a connected compute could start on it.
  */
 export function clearForProbe({ rescue, replicas, position }: Scene): RescueStep | undefined {
   if (!rescue.readsPartialSegments) return undefined;

@@ -29,9 +29,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // Refuse if a replica has usable WAL after all that the pageserver can get. Say that the plan keeps the WAL up to 0/300, and a replica
-  // has WAL from 0/400 to 0/500. WAL from remote storage can fill that gap, so it normally counts. It does not count if a compute that
-  // started on outdated replicas has overwritten a segment there, because the rescue then does not use remote storage.
+  // Refuse if a replica has usable WAL that the pageserver cannot reach. Say that the plan keeps the WAL up to 0/300, and a replica has WAL
+  // from 0/400 to 0/500. Normally, WAL from remote storage may fill that gap. But the rescue does not use remote storage if a segment there
+  // was overwritten by a compute that started on outdated replicas.
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (
@@ -40,9 +40,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     )
   )
     return 'WalBehindGap';
-  // The search of remote storage and the wait for a compute both need a seed, and a seed never replaces usable WAL after its LSN. So refuse
-  // if every member has such WAL. That happens if the plan does not let the pageserver read that WAL first, for example because the
-  // replicas are damaged.
+  // The rescue needs a seed to search remote storage or to wait for a compute. But a seed never replaces a replica that has usable WAL
+  // after the seed's LSN. So refuse if every member has such a replica. That happens if the plan does not let the pageserver read that WAL
+  // first, for example because the replicas are damaged.
   const canTakeSeed = ({ id, status }: Replica) =>
     !plan.absent.includes(id) && (status === undefined || !isBeyond(status, plan, baseline));
   if (!replicas.some(canTakeSeed)) return 'WalBehindGap';
@@ -50,7 +50,7 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
   // Refuse if the pageserver's shards are at different positions, but only if nothing can still bring them to the same position. WAL in
-  // remote storage, a source replica or a running compute may do that, but not a compute that the rescue refuses.
+  // remote storage, a source replica or a running compute may do that. A compute that started on outdated replicas does not count.
   const mayResume = plan.hasCompute && foreignTerm === undefined;
   const isFinal =
     plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !mayResume && plan.source === undefined;

@@ -28,8 +28,9 @@ export function hasFilledSegment(
 }
 
 /**
- * Whether remote storage may have another history than the pageserver, which is at `position`. The file name of a whole segment has no
- * term, so the name does not show which history the segment belongs to. Another history is therefore assumed in two cases:
+ * Whether the WAL in remote storage may belong to a different history than the pageserver's WAL, which ends at `position`. The file name of
+ * a whole segment has no term, so the name does not show which history the segment belongs to. Another history is therefore assumed in two
+ * cases:
  * - Known WAL was replaced or given up.
  * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
  *   has overwritten the original in remote storage.
@@ -58,8 +59,9 @@ interface Leaving {
  * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
  * may lie after `endLsn`.
  *
- * The uploaded WAL of such a compute is counted as soon as a plan has identified the compute, even before the rescue begins. The reason is
- * that the operator learns of those uploads only from the compute's replicas, which may be lost before a rescue searches remote storage.
+ * If a plan shows that a compute started on outdated replicas, that compute's uploaded WAL is counted even before the rescue begins. The
+ * reason is that the operator learns of those uploads only from the compute's replicas, which may be lost before a rescue searches remote
+ * storage.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))

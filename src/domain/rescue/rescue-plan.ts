@@ -53,7 +53,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
   readonly hasLastingTombstones?: boolean | undefined;
   /**
    * Set if all WAL that the pageserver has not uploaded consists of records that change no data. A pageserver never uploads such records by
-   * themselves, so the rescue may have it drop them. `Needed` means that they must not be dropped, because a branch begins within them.
+   * themselves, so the rescue may tell the pageserver to drop them (`Droppable`). `Needed` means that the records must not be dropped,
+   * because a branch begins within them.
    */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
   /** See `MemberFacts.hadOutdatedVoters`. */
@@ -67,7 +68,7 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
 export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'KeepBranch' | 'SkipPartialSegments' | 'Unclear';
 
 export interface StorageReader {
-  /** False while the running pod's `restore` lacks access to remote storage, and only the next pod would have it. */
+  /** False if the running pod's `restore` has no access to remote storage, and only a replacement pod would have access. */
   readonly hasAccess: boolean;
   /** Why `restore` could not read the timeline's WAL in remote storage at the pod's last start. */
   readonly problem: string | undefined;
@@ -91,7 +92,7 @@ export type RescueRefusal =
 export interface RescuePlan {
   /** The plan's id, which a decision has to name. It has 12 hex digits. */
   readonly id: string;
-  /** The member whose replica is copied. Without a survivor, the timeline goes on at the pageserver's position. */
+  /** The member whose replica is copied to the others. If there is none, the timeline goes on at the pageserver's position. */
   readonly survivor: SafekeeperId | undefined;
   /** A replica that is not copied. The pageserver reads its WAL before the seeds are created. */
   readonly source: SafekeeperId | undefined;
@@ -149,8 +150,8 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 }
 
 /**
- * Whether the rescue would refuse to take over a running compute whose term is higher than every term that the operator has seen. Outdated
- * replicas may have elected such a compute, so the rescue gives up its commits.
+ * Whether the rescue would keep a running compute from writing to the seeds if that compute's term is higher than any that the operator has
+ * seen. Outdated replicas may have elected such a compute, so the rescue gives up its commits.
  */
 export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
   return hadOutdatedVoters && survivor === undefined;

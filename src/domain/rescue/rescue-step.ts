@@ -80,7 +80,8 @@ function takeBack({ observation }: RescueInput, rescue: Rescue): RescueStep | un
 /**
  * Ends the wait for a member that `spec.replace` has meanwhile declared gone for good, and that will therefore never respond. Usually the
  * rescue is abandoned, because a person has to make a new decision to give up that member's WAL. But once all seeds have been created, the
- * member has no WAL from before the loss, and the rescue goes on without it. `requireQuorum` checks that the other seeds are a majority.
+ * member has only a seed, and no WAL from before the loss. The rescue then goes on without that member. `requireQuorum` checks that the
+ * other seeds are a majority.
  */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const gone = step?.kind === 'Wait' && step.on === 'Member' ? input.replaced?.find((id) => id === step.id) : undefined;
@@ -117,8 +118,8 @@ export function mayRetire(refusal: RescueRefusal | undefined): boolean {
 /**
  * Reopens a finished rescue if the compute from before the loss connects to the seeds. That can happen long after the rescue has ended,
  * because a compute may cache the safekeepers' old addresses. The rescue is not reopened after a new loss, because that loss needs a new
- * decision. There is a new loss if the remaining seeds are no majority, or if the seeds are empty again although a compute has committed on
- * them.
+ * decision. There is a new loss if only a minority of the members still has a seed, or if the seeds are empty again although a compute has
+ * committed on them.
  */
 function awaitCompute(input: RescueInput, rescue: PageserverRescueIn<'Done'>): RescueStep | undefined {
   const isUnwritten = (input.baseline?.endLsn ?? rescue.lsn) <= rescue.lsn;
@@ -164,9 +165,10 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * The step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. Undefined as long as
- * `step`, the step that the rescue would otherwise take, is part of that upload. Waiting for the pageserver to read WAL from remote storage
- * counts as part of the upload too, because an operator that restarts in the middle of an upload goes through that wait again.
+ * Returns the step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. `step` is what the
+ * rescue would otherwise do next. While `step` is part of the upload, the result is undefined. Waiting for the pageserver to read WAL from
+ * remote storage counts as part of the upload too, because an operator that restarts in the middle of an upload goes through that wait
+ * again.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

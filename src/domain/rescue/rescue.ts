@@ -14,9 +14,9 @@ import type { RescuePlan, RescueRefusal } from './rescue-plan.ts';
 export type Rescue = SurvivorRescue | PageserverRescue;
 export type RescuePhase = Rescue['phase'];
 
-/** Copies a replica that is left, the survivor, to the other members. */
+/** A rescue that copies a remaining replica, the survivor, to the other members. */
 export type SurvivorRescue = SurvivorFacts & SurvivorPhase;
-/** Gives the pageserver all WAL that is left, and then gives every member a seed at the pageserver's position. */
+/** A rescue that gives the pageserver all remaining WAL, and then gives every member a seed at the pageserver's position. */
 export type PageserverRescue = PageserverFacts & PageserverPhase;
 
 export type SurvivorRescueIn<Phase extends SurvivorPhase['phase']> = Extract<SurvivorRescue, { phase: Phase }>;
@@ -121,9 +121,9 @@ export type PageserverPhase =
   /** Every member gets a seed at `lsn`. When this phase began, the pageserver was at `lsn`, and had uploaded all data before it. */
   | ({ readonly phase: 'Seeding' } & Replay)
   /**
-   * A compute that is still running is made to continue on the seeds. The rescue enters the compute's term in each seed's term history, and
-   * then uses a fence to make the compute hold a new election. This phase begins once every member has a seed at `lsn`, or once a compute
-   * was elected on the seeds. No replica is replaced in this phase.
+   * If a compute is still running, the rescue makes it continue on the seeds. The rescue enters the compute's term in each seed's term
+   * history, and then uses a fence to make the compute hold a new election. This phase begins once every member has a seed at `lsn`, or
+   * once a compute was elected on the seeds. No replica is replaced in this phase.
    */
   | ({ readonly phase: 'Resuming' } & Replay)
   /**
@@ -132,8 +132,8 @@ export type PageserverPhase =
    */
   | ({ readonly phase: 'Appending' } & Replay & OwnRecord)
   /**
-   * The rescue has succeeded. When it ended, a majority of the members had seeds, and one of them reached the pageserver's position. The
-   * new baseline begins at `lsn`.
+   * The rescue has succeeded. When it ended, a majority of the members had seeds, and at least one seed reached the pageserver's position.
+   * The new baseline begins at `lsn`.
    */
   | ({ readonly phase: 'Done' } & Replay & OwnRecord)
   | (Ended & Replay & OwnRecord);
@@ -245,12 +245,12 @@ export function msInPhase({ wallTimeMs }: { readonly wallTimeMs: number }, { sin
 }
 
 /**
- * After this time a rescue counts as taking too long, and a person may give up the timeline. A limit for each phase would not be enough,
- * because a rescue can keep going back to earlier phases.
+ * After this time a rescue counts as taking too long, and a person is allowed to give up the timeline. A limit for each phase would not be
+ * enough, because a rescue can keep going back to earlier phases.
  */
 const RESCUE_MS_MAX = 15 * 60_000;
 
-/** Whether the rescue has lasted so long that a person may give up the timeline, and go on in a new branch. */
+/** Whether the rescue has lasted so long that a person is allowed to give up the timeline, and to go on in a new branch. */
 export function isOverlong({ wallTimeMs }: { readonly wallTimeMs: number }, rescue: Rescue): boolean {
   return isUnderWay(rescue) && Math.abs(wallTimeMs - rescue.startedMs) >= RESCUE_MS_MAX;
 }

@@ -25,8 +25,7 @@ import {
 } from './planting.ts';
 import { followCompute, followNewWal, awaitRefill, unlessRefusedByRestore, yieldToQuorum } from './new-wal.ts';
 
-// The phases of a rescue with seeds: the pageserver reads all WAL that is left and uploads it, and then the members get
-// seeds.
+// The phases of a rescue with seeds. The pageserver reads all remaining WAL and uploads the resulting data. Then the members get seeds.
 
 type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 
@@ -46,7 +45,7 @@ export const REPLAY_STALL_MS = 10_000;
  */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
-/** For this long after a pod was restarted, the operator's data about that pod may still be that of the old pod. */
+/** For this long after a pod's restart, the operator's data may still describe the old pod. */
 const POD_AGE_MAX_MS = 15_000;
 
 /** The step of the phase `Uploading`: makes the pageserver upload all that it has read, once it has read at least up to `keepLsn`. */
@@ -125,9 +124,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // The rescue keeps the relay until the pageserver has uploaded the data that it has read from the relay. There is one exception: if only
-  // WAL records that change no data are left to upload, the rescue replaces the relay with a seed before it has the pageserver drop those
-  // records. Otherwise the relay would send the records to the pageserver again.
+  // Normally the rescue keeps the relay until the pageserver has uploaded all that it has read from the relay. But WAL records that change
+  // no data are never uploaded. If only such records are left, the rescue may tell the pageserver to drop them. So replace the relay with a
+  // seed first. Otherwise the relay would send the dropped records again.
   if (input.emptyRecords === undefined) return forceUpload(scene);
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
@@ -152,8 +151,8 @@ export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) 
 
 /**
  * Whether the compute from before the loss has connected to one of the seeds that exist now. It is not enough that the rescue found the
- * compute earlier: the compute may have died since, and the seed to which it connected may be gone too. An open connection cannot be
- * required: a seed rejects that compute's WAL, so the compute is connected only for a moment each second.
+ * compute earlier: the compute may have died since, and the seed to which it connected may be gone too. The connection need not be open
+ * now: a seed rejects that compute's WAL, so the compute is connected only for a moment each second.
  */
 function hasOldComputeCome({ rescue, replicas, seed }: Scene): boolean {
   const isMet = ({ status }: Holder) => isSeed(status, seed) && status.hasMetCompute === true;
@@ -264,7 +263,9 @@ function feedFromSource(scene: Scene<Upload>): RescueStep {
     : enter(input, rescue, { phase: 'Feeding', source: source.id, isReplayed: hasReplayed(rescue) });
 }
 
-/** The plan's source replica, as long as it has all WAL up to `keepLsn`, and is not known to differ from the pageserver. */
+/**
+ * The plan's source replica. Undefined if that replica lacks WAL up to `keepLsn`, or if its WAL is known to differ from the pageserver's.
+ */
 function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
   return replicas.find(
     ({ id, status }) =>
@@ -309,8 +310,8 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
 }
 
 /**
- * Whether a replica would send the pageserver the WAL after its last upload again, if the pageserver dropped that WAL. A relay does not
- * count, because the rescue replaces it before the drop.
+ * Whether the pageserver, after dropping the WAL that it has not uploaded, would get that WAL from a replica again. A relay does not count,
+ * because the rescue replaces it before the drop.
  */
 function wouldSendAgain({ replicas, position: { uploadedLsn } }: Scene): boolean {
   return replicas.some(

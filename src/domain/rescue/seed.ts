@@ -14,11 +14,12 @@ export const NO_COMMIT = 0n;
 export interface Seed {
   readonly lsn: Lsn;
   /**
-   * If set, the replica is a relay instead of a seed: it claims to have WAL up to this LSN, which its safekeeper reads from remote storage.
+   * If set, the replica is a relay instead of a seed. A relay claims to have WAL up to this LSN, and its safekeeper reads that WAL from
+   * remote storage.
    */
   readonly relayUntilLsn: Lsn | undefined;
   /**
-   * If set, `restore` lists remote storage first, and creates a relay instead of the seed if it finds later WAL there.
+   * If set, `restore` first looks in remote storage for WAL after `lsn`. If there is any, `restore` creates a relay instead of the seed.
    */
   readonly isProbe?: boolean | undefined;
   /**
@@ -27,8 +28,8 @@ export interface Seed {
    */
   readonly lastCommitUs?: bigint | undefined;
   /**
-   * The term of the compute that wrote last, as far as that is known. It becomes the last term in the seed's term history. The seed's
-   * current term, by which it votes, is not set higher than this value either.
+   * The term of the last compute that wrote WAL, as far as that is known. It becomes the last term in the seed's term history. The seed's
+   * current term, which decides its votes, is at most this value.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -96,8 +97,8 @@ export function objectionToSeed(
   history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
-  // In a timeline without membership generations, read a peer's response "deleted" as "not found". That response comes from the rescue
-  // itself, which has excluded the members that had neither a replica nor a seal.
+  // In a timeline without membership generations, treat a peer's response "deleted" as "not found". The rescue itself causes that response:
+  // it excludes every member that has neither a replica nor a seal, and an excluded member responds "deleted".
   for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
@@ -135,9 +136,9 @@ export function isBorrowed({ members, newMembers }: Membership): boolean {
 }
 
 /**
- * The start LSN that a seed is given for a moment, so that its safekeeper can compute digests of earlier WAL in remote storage. With the
- * seed's true start that is impossible, because a safekeeper computes no digest of WAL before a replica's start. No real timeline begins at
- * this LSN, so an operator that finds this value knows that the true start has to be put back.
+ * A temporary start LSN for a seed. A safekeeper computes no digest of WAL that lies before a replica's start. So the operator lowers the
+ * seed's start for a moment, to get digests of earlier WAL in remote storage. No real timeline begins at this LSN, so an operator that
+ * finds this value knows that the true start has to be put back.
  */
 export const LOWERED_START_LSN = toLsn(1n);
 

@@ -15,8 +15,8 @@ import type { LastCommit, PageserverPosition } from './pageserver.ts';
 import { hasFilledSegment } from './remote-history.ts';
 import { hasGoneOn, isBeyond, isSeed, type Seed } from './seed.ts';
 
-// Chooses the replica whose WAL a rescue keeps, and whether it is copied (the survivor) or only read by the pageserver
-// (the source).
+// Chooses the replica whose WAL a rescue keeps. Also decides whether that replica is copied to the other members (the survivor), or only
+// read by the pageserver (the source).
 
 export interface SourceInput extends Evidence {
   /** The pageserver's last commit, as it is stored with the rescue's plan. */
@@ -26,10 +26,11 @@ export interface SourceInput extends Evidence {
    * safekeeper could check remote storage.
    */
   readonly remoteLsn: Lsn | undefined;
-  /** Members whose pod the operator can restart with `restore`, which moves replicas to quarantine. */
+  /** Members whose pod has `restore` and can be restarted by the operator. In such a pod, `restore` can move a replica to quarantine. */
   readonly managed: readonly SafekeeperId[];
   /**
-   * The membership configuration that a new replica needs. Undefined if the timeline has a configuration that the operator does not know.
+   * The membership configuration that a new replica needs. Undefined if the timeline has a configuration, but the operator does not know
+   * its contents.
    */
   readonly membership: Membership | undefined;
   /**
@@ -65,8 +66,8 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
-  // term has replaced. But the rescue needs a seed to search remote storage, and it may be impossible to create that seed while the replica
-  // has WAL that the pageserver has not read. In that case the replica becomes the source, so that the pageserver reads its WAL first.
+  // term has replaced. But the rescue needs a seed to search remote storage. If the replica has WAL that the pageserver has not read,
+  // creating that seed may be impossible. In that case the replica becomes the source, so that the pageserver reads its WAL first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
@@ -206,8 +207,8 @@ function hasToBeReadFirst(
 }
 
 /**
- * The most advanced candidate from which the timeline can go on. A replica that lacks commits in the baseline qualifies too, because no
- * better replica may be left. If the pageserver's position is not known, only an intact replica qualifies.
+ * The most advanced candidate from which the timeline can go on. A replica qualifies even if it lacks some of the baseline's commits,
+ * because it may be the best one left. If the pageserver's position is not known, only an intact replica qualifies.
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;

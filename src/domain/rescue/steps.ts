@@ -48,9 +48,9 @@ export type RescueStep =
       readonly pgVersion: number;
     }
   /**
-   * Checks that the WAL in remote storage continues the pageserver's WAL. It reads the last commit before `lsn` from remote storage,
-   * through this member's seed, and compares it with the pageserver's last commit. The rescue's next state is `ifSame` if the two are
-   * proven to be the same commit, and `otherwise` if they differ or cannot be compared.
+   * Checks that the WAL in remote storage continues the pageserver's WAL. The step reads the last commit before `lsn` from remote storage,
+   * through this member's seed, and compares that commit with the pageserver's last commit. The rescue's next state is `ifSame` if the two
+   * are proven to be the same commit, and `otherwise` if they differ or cannot be compared.
    */
   | {
       readonly kind: 'CompareRemoteWal';
@@ -75,11 +75,14 @@ export type RescueStep =
       readonly seedsOn?: readonly SafekeeperId[];
     }
   /**
-   * The plan includes a search for partial segments in remote storage, but this member cannot search there. A person has to agree to go on
-   * without the partial segments.
+   * The plan includes a search for partial segments in remote storage, but this member's `restore` cannot do that search. A person has to
+   * agree to go on without the partial segments.
    */
   | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
-  /** A person has to move the replica's directory away, because the operator cannot restart this safekeeper with `restore` to do that. */
+  /**
+   * A person has to move the replica's directory away. Normally `restore` does that, but the operator cannot restart this safekeeper with
+   * `restore`.
+   */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
   /** A person has to restart the safekeeper, which then forgets its tombstone. */
   | { readonly kind: 'Reopen'; readonly id: SafekeeperId }

@@ -26,7 +26,8 @@ import { hasGoneOn, isSeed } from './seed.ts';
 import type { RescueStep } from './steps.ts';
 import { abandon, enter, save } from './transitions.ts';
 
-// Lets a compute that has kept running through the loss of its replicas go on writing to the seeds. The code calls this a *take-over*.
+// A compute may keep running although the timeline's replicas are lost. This file lets such a compute go on writing to the seeds. The code
+// calls this a *take-over*.
 
 type Resuming = PageserverRescueIn<'Resuming'>;
 /**
@@ -79,7 +80,7 @@ function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | und
   return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
-/** Raises the seeds' term. If a member has lost its seed again, this first checks that the remaining seeds are still a majority. */
+/** Raises the seeds' term. If a member's seed has disappeared, the term is raised only if a majority of the members still has a seed. */
 function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Present[], highest: Term): RescueStep {
   const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
   const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
@@ -89,7 +90,7 @@ function fenceSeeds(input: RescueInput, rescue: Resuming, present: readonly Pres
 function nameOnAll(input: RescueInput, rescue: Resuming, present: readonly Present[]): RescueStep {
   const { isReplayed } = rescue;
   const silent = present.find(({ status }) => status === undefined);
-  // A seed may have been lost again, or an old disk may have taken its place. Never change the term history of such a replica.
+  // A member's seed may have disappeared, or an old disk may have brought back an old replica. Never change an old replica's term history.
   const hasOldReplica = present.some(({ status }) => status !== undefined && status.timelineStartLsn !== rescue.lsn);
   if (silent?.answer?.kind === 'NotFound' || hasOldReplica)
     return enter(input, rescue, { phase: 'Seeding', isReplayed });
@@ -162,9 +163,10 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (!isLevel) return canCatchUp ? { kind: 'Wait', on: 'Ingest' } : { kind: 'Refuse', refusal: 'ShardsDiffer' };
   const appending = enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
   if (rescue.compute === undefined) return appending;
-  // Do not enter `Appending` while a compute from before the seeds runs, whether it sends no WAL or has started on outdated replicas. The
-  // WAL record that the rescue writes in that phase would make the compute panic and lose its cache, which may have the only copy of the
-  // newest rows. Such a compute connects only for a moment at a time, so it may still be running even if no seed reports a connection.
+  // Do not enter `Appending` while a compute that is older than the seeds is still running. Here, that is a compute that sends no WAL, or
+  // one that has started on outdated replicas. The WAL record that the rescue writes in that phase would make the compute panic and lose
+  // its cache, which may have the only copy of the newest rows. Such a compute connects only for a moment at a time, so it may still be
+  // running even if no seed reports a connection.
   if (statuses.some(({ computes }) => computes > 0)) return { kind: 'Refuse', refusal: 'NoPreviousRecord' };
   const ids = seededOf(input, rescue).map(({ id }) => id);
   return requireQuorum(input, rescue) ?? { kind: 'ListenForCompute', ids, ifSilent: appending.rescue };
@@ -247,7 +249,7 @@ export function seededOf({ observation, members }: RescueInput, { lsn }: Pageser
 
 /**
  * Finds out from the replicas which compute wrote last, and in which term. Returns undefined if the rescue has already stored the same
- * facts. The rescue has to store these facts before it replaces the replicas with seeds, because they cannot be read from a seed.
+ * facts. A seed does not show these facts, so the rescue has to store them before it replaces the replicas with seeds.
  */
 export function learnWriter(input: RescueInput, rescue: PageserverRescue): Writer | undefined {
   if (rescue.compute === 'Fenced') return undefined;

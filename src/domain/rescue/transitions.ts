@@ -60,8 +60,8 @@ export function beginRescue(
     ...common,
     way: 'Pageserver',
     phase: 'Uploading',
-    // A source replica may turn up after the plan was first made. The plan then keeps its id and its `keepLsn`, so `keepLsn` may lie before
-    // the end of the source's usable WAL. The pageserver has to read all of that WAL, so use `plan.lsn`, where that WAL ends.
+    // With a source replica, the pageserver has to read all of the source's usable WAL, which ends at `plan.lsn`. `plan.keepLsn` may be too
+    // low for that: if the source turned up after the plan was made, the plan has kept its old id and its old `keepLsn`.
     keepLsn: source === undefined ? plan.keepLsn : plan.lsn,
     source,
     deletes,
@@ -107,9 +107,7 @@ export function returnToUpload(clock: Clock, rescue: PageserverRescue): RescueSt
   return enter(clock, rescue, { phase: hasReplayed(rescue) ? 'Finalizing' : 'Uploading' });
 }
 
-/**
- * Goes on without the WAL in remote storage. The next phase keeps this phase's start time, because it continues the pageserver's upload.
- */
+/** Goes on without the WAL in remote storage. The next phase keeps this phase's start time, because the pageserver's upload continues. */
 export function skipRemoteWal(rescue: PageserverRescueIn<'Uploading'>): RescueStep {
   return enter({ wallTimeMs: rescue.sinceMs }, rescue, { phase: 'Finalizing', remoteLsn: INVALID_LSN });
 }

@@ -13,8 +13,8 @@ import type { Observation } from '../observation.ts';
  *
  * There are two exceptions, in which the timeline is restored all the same:
  * - A compute still uses the timeline. The compute would create an empty replica here, and that replica could vote.
- * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. A rescue may have begun since the
- *   operator said so. The peers that respond "deleted" may then merely have been excluded by that rescue.
+ * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. A rescue may have begun in the meantime,
+ *   and excluded some peers. An excluded peer responds "deleted" too.
  */
 export function isLeftover(
   observation: Observation,
@@ -27,7 +27,7 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // The timeline is no leftover if, according to the storage broker, it is also on a safekeeper that was not asked.
+  // Do not treat the timeline as a leftover if the storage broker shows a replica on a safekeeper that was not asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;

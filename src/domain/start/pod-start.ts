@@ -53,7 +53,7 @@ export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: Pod
   if (roster === undefined || isOutdated(roster, podIp)) {
     const why =
       roster === undefined
-        ? 'the operator has not named the peers of this pod'
+        ? 'the operator has not told this pod who its peers are'
         : 'the pod has a new address, and the operator has not confirmed the addresses of its peers yet';
     return isUsed && waitedMs >= ROSTER_TIMEOUT_MS ? { kind: 'RestoreAlone', why } : wait(why);
   }
@@ -71,9 +71,9 @@ export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: Pod
   }
   if (id !== undefined) return { kind: 'Restore' };
   if (roster.isNew || !roster.isComplete)
-    return wait("this pod's id is unknown, and it may be a member that the operator has never seen");
+    return wait("this pod's id is unknown, so the pod may be a member that the operator has never seen");
   const absent = unreachable.flatMap((peer) => (peer.isSpare === true ? [] : (peer.id ?? [])));
-  if (absent.length > 0) return wait(`this pod's id is unknown, and it may be safekeeper ${absent.join(' or ')}`);
+  if (absent.length > 0) return wait(`this pod's id is unknown, so the pod may be safekeeper ${absent.join(' or ')}`);
   return { kind: 'Start', why: 'every known member runs elsewhere, so this safekeeper is new' };
 }
 

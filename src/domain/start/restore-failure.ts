@@ -12,7 +12,7 @@ export interface RestoreFailure {
   readonly timelines: readonly string[];
 }
 
-/** A rescue has asked for the WAL in remote storage, which could not be read. */
+/** The reason that `restore` reports if a rescue needs the WAL in remote storage, and that WAL could not be read. */
 export const REMOTE_WAL_UNREADABLE = 'RemoteWalUnreadable';
 
 /**

@@ -2,8 +2,8 @@ import type { SafekeeperId } from '../ids.ts';
 import type { Observation } from '../observation.ts';
 import type { ReplicaStateKind } from '../replicas/replica-state.ts';
 
-// Decides when a safekeeper may start although `restore` has not completed all timelines, and which of them must then be sealed ("Complete
-// or sealed" in docs/internals/starts.md).
+// Decides whether a safekeeper may start while some of its timelines are still incomplete, and which of those timelines must be sealed
+// ("Complete or sealed" in docs/internals/starts.md).
 
 /** What the disk has of a timeline that `restore` could not make complete. */
 export type OwnState =
@@ -16,7 +16,7 @@ export type OwnState =
   /** `restore` found no fault, but could not read the replica, or could not compare it with its peers. */
   | 'Unjudged';
 
-/** A timeline that this safekeeper should have, and that is not complete on its disk. */
+/** A timeline that this safekeeper should have, but that is missing or incomplete on the safekeeper's disk. */
 export interface Debt {
   readonly own: OwnState;
   /** Whether the timeline has a membership generation; undefined if neither a peer nor the operator has reported on it. */
@@ -74,8 +74,9 @@ export function mustSeal(
 }
 
 /**
- * Whether the safekeeper's start should wait for this timeline, in a setup where nothing would replace a seal later.
- * `holderCount` is the number of peers that have any timelines. `isWatched` says that an operator tracks this timeline.
+ * Whether `restore` should keep trying to copy this timeline, instead of sealing it and letting the safekeeper start. This matters if no
+ * operator will restart the pod later to replace the seal. `holderCount` is the number of peers that have any timelines. `isWatched` says
+ * that an operator tracks this timeline.
  */
 export function isWorthWaiting(
   { own, hasGeneration, refusal, others }: Debt,
@@ -123,8 +124,8 @@ export interface Hearsay {
  * of those two peers lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // No peer has any timeline. If the operator knows that timelines exist, keep waiting: it is more likely that the pods have mounted the
-  // wrong volumes than that three disks are lost.
+  // No peer has any timeline. If the operator knows that timelines exist, keep waiting: the pods have probably mounted the wrong volumes.
+  // That is more likely than the loss of three disks.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }
@@ -138,7 +139,7 @@ export interface Refilled {
   readonly stopped: string | undefined;
   /** The number of complete timelines on the disk. */
   readonly onDisk: number;
-  /** The number of timelines that the start should wait for (see {@link isWorthWaiting}). */
+  /** The number of timelines that `restore` should keep trying to copy before the safekeeper starts (see {@link isWorthWaiting}). */
   readonly keepingFromStart: number;
 }
 
@@ -148,7 +149,8 @@ export const INTERRUPTED = 'Interrupted';
 /**
  * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. With `--on-partial continue`, a safekeeper
  * starts as soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for, unless
- * `prefersSeals` is set. If `restore` gave up at once, a peer that is merely late would leave a replica sealed until a person acts.
+ * `prefersSeals` is set. If `restore` gave up at once, it would seal a timeline merely because a peer is late, and the seal would stay
+ * until a person acts.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;

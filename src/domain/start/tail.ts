@@ -2,7 +2,8 @@ import { minLsn } from '../lsn.ts';
 import { historyOf, type Log, relate } from '../history/history.ts';
 
 // A replica's *tail* is its WAL after the commit position in its control file. Neon saves that position only every five minutes, so a tail
-// may contain acknowledged commits. A compute may truncate the tail all the same ("The last copy stays" in docs/internals/starts.md).
+// may contain commits that were already confirmed to clients. A compute may truncate the tail all the same ("The last copy stays" in
+// docs/internals/starts.md).
 
 /**
  * What the peers show about a replica's tail.

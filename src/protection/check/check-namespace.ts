@@ -65,8 +65,8 @@ export interface CheckedNamespace {
 
 const NEEDS_MANIFESTS: ReadonlySet<string> = new Set(['PermissionMissing', 'WebhookUnavailable', 'GuardUnavailable']);
 /**
- * `check` assumes that no operator runs if the operator's Lease was last renewed this long ago. The limit is far longer than a Lease lasts,
- * because the user's clock may differ from the operator's.
+ * `check` assumes that no operator runs if the operator's Lease has not been renewed for this long. The limit is far longer than a Lease
+ * lasts, because the user's clock may differ from the operator's.
  */
 const LEASE_AGE_MAX_MS = 120_000;
 
@@ -116,7 +116,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
   // Whether applying the manifests that `check` prints would fix the finding. `Undetermined`, `ForeignBudget` and `BudgetRefused` each have
   // several causes, and the manifests fix only some of those. For these three findings, test whether the `fix` text advises applying the
-  // manifests. If an earlier release wrote the status, no other field shows whether the manifests would help.
+  // manifests. The text has to be used because a status from an earlier release has no other field with that information.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
@@ -190,7 +190,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const noCluster = (advice: Advice): Finding => ({
     reason: 'NoCluster',
     message:
-      'These safekeepers have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, which can lose commits.',
+      'These safekeepers have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, so commits can be lost.',
     advice,
   });
   const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
@@ -284,11 +284,11 @@ function describeGap({ name, namespace }: ClusterView): string {
 }
 
 function describeWait({ namespace }: Pick<ClusterView, 'namespace'>): string {
-  return `With failurePolicy Fail no safekeeper starts without the restore container. ${describeAdvice(WAIT_PRICE, { namespace })}`;
+  return `With failurePolicy Fail, no safekeeper starts without the restore container. ${describeAdvice(WAIT_PRICE, { namespace })}`;
 }
 
 function describeForeignBudget({ budgets }: Evidence, { lacksWebhook }: Installation): string[] {
   const [first] = lacksWebhook === true ? [] : (budgets?.foreign ?? []);
-  const note = `PodDisruptionBudget ${first?.metadata.name} stays, and the operator's webhook checks each eviction as well. While the operator is down, only that budget limits evictions.`;
+  const note = `PodDisruptionBudget ${first?.metadata.name} stays in place. Each eviction must pass both that budget and the operator's webhook. While the operator is down, only the budget limits evictions.`;
   return first === undefined ? [] : [note];
 }

@@ -12,7 +12,7 @@ const DEFAULT_PORT = 9898;
 
 /** Explains the risk of `autoRescue`, which is off in the spec that `check` proposes. */
 export const AUTO_RESCUE_NOTE =
-  'If you turn on pageservers.autoRescue, the operator rescues a timeline with a lost quorum without asking you. It does so only if the timeline was idle, and the rescue gives up no known commit. If you find a lost volume after the rescue, you cannot use that volume again.';
+  'If you turn on pageservers.autoRescue, the operator rescues a timeline with a lost quorum without asking you. It does so only if the timeline was idle and if the rescue gives up no known commit. If you find a lost volume after the rescue, you cannot use that volume again.';
 
 function isPageserver({ name, command = [], ports = [] }: Container): boolean {
   return (

@@ -35,7 +35,7 @@ export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
 /**
  * A selector that matches `pods` and the pods that will replace them, but no other pod in `all`. Undefined if the pods' labels allow no
  * such selector. Labels from the workload's own selector are preferred, because they cannot change. The second choice is labels from the
- * workload's pod template, because the next pod will have them too.
+ * workload's pod template, because replacement pods will have them too.
  */
 export function selectorFor(
   pods: readonly Pod[],

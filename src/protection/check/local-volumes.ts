@@ -10,12 +10,15 @@ import { nodeOfVolume } from '../pods/nodes.ts';
 import { POLICIES } from '../proofs/asker.ts';
 import type { Installation } from './installation.ts';
 
-/** How long the operator waits for a dead node before it replaces a volume, as `check` proposes it. Most machines reboot in less time. */
+/**
+ * The delay that `check` proposes: how long a node must be down before the operator replaces a volume on that node. Most machines reboot in
+ * less time.
+ */
 export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =
   `The volumes are bound to their nodes. If a safekeeper's node stays down for ${USUAL_DELAY.replaceVolumesAfter}, or stays drained that long in an upgrade, the safekeeper gets a new volume: ` +
-  'the operator deletes its PVC and retains the old volume, and restore refills the new volume. This happens only while the other safekeepers have all their replicas. To replace volumes only by hand, remove replaceVolumesAfter.';
+  'the operator deletes the PVC but retains the old volume, and restore refills the new volume. This happens only while the other safekeepers have all their replicas. To replace volumes only by hand, remove replaceVolumesAfter.';
 
 /** Whether at least one safekeeper has a volume that is bound to a node. False if the user may not read the volumes. */
 export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
@@ -49,7 +52,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>
-        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each of those replicas once the status of its timeline says "Safe". An entry whose name ends in .tail is a copy of WAL that a compute later overwrote. That copy may contain commits that the timeline has lost: see docs/guides/restore.md#tails.`,
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete such a replica only after the status of its timeline says "Safe". An entry whose name ends in .tail is a copy of WAL that a compute later overwrote. That copy may contain commits that the timeline has lost: see docs/guides/restore.md#tails.`,
     ),
   ];
 }

@@ -81,12 +81,12 @@ async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   if (source === undefined) return byHand;
   const isInjected = source.root === '' && view.spec.protection?.injectRestore === true;
   const next = findRestore({ ...pod, spec: isInjected ? withoutInjection(source.spec) : source.spec });
-  if (next === undefined) return 'The webhook gives the current restore container to each new pod.';
+  if (next === undefined) return 'The webhook will give an up-to-date restore container to each new pod.';
   if (next.image === image)
     return `Create the pods again, one at a time, on nodes that have pulled the current version of ${image}.`;
   const command = updateCommand(pod, source, image);
   if (command === undefined || imagePatch(pod, source, image).length === 0) return byHand;
-  return source.root === '' ? command : `This restarts the pods with the current restore container: \`${command}\`.`;
+  return source.root === '' ? command : `To restart the pods with an up-to-date restore container, run \`${command}\`.`;
 }
 
 function updateCommand(pod: Pod, source: Source, image: string): string | undefined {

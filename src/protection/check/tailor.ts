@@ -27,8 +27,8 @@ export interface Tailoring {
 }
 
 /**
- * Finds out, before any pod is restarted, what would keep a new pod with `restore` from starting, and which settings would help. It changes
- * nothing in Kubernetes.
+ * Predicts what would keep a new pod with `restore` from starting, and which settings would help. It restarts no pod, and changes nothing
+ * in Kubernetes.
  */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
   return await Promise.all(
@@ -58,7 +58,7 @@ async function forPolicies(client: KubeClient, evidence: Evidence, signal: Abort
     const settings = { runAsUser: NEON_USER };
     if ((await tryWith(next, { ...spec.protection, ...settings })).kind !== 'Admitted')
       return { finding: restoreRefused(evidence, of, next, first.message) };
-    const note = `An admission policy refuses containers that run as root, and the pods name no user for the restore container to run as. So the spec sets runAsUser to ${NEON_USER}, the user of Neon's image. Change that if your safekeepers run as another user.`;
+    const note = `An admission policy refuses containers that run as root, and the pods name no user for the restore container to run as. So the spec sets runAsUser to ${NEON_USER}, the user of Neon's image. Change runAsUser if your safekeepers run as another user.`;
     return { settings, note };
   }
   return {};
@@ -94,7 +94,7 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
     ...(isFew(zones.size) ? (['MajorityInOneZone'] as const) : []),
   ];
   if (acceptedFindings.length === 0) return {};
-  const note = `This Kubernetes cluster has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that risk in acceptedFindings.`;
+  const note = `This Kubernetes cluster has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so losing one of them may break the quorum. The spec accepts that risk in acceptedFindings.`;
   return { settings: { acceptedFindings }, note };
 }
 
@@ -108,6 +108,6 @@ async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortS
 
 async function forIds(_client: KubeClient, { identities }: Evidence): Promise<Tailoring> {
   const note =
-    'A safekeeper has id 0. Replace it before you turn on membership generations: computes that use generations ignore a safekeeper with that id.';
+    'A safekeeper has id 0. Replace that safekeeper before you turn on membership generations: computes that use generations ignore a safekeeper with that id.';
   return identities.some(({ id }) => id === 0) ? { note } : {};
 }

@@ -58,9 +58,9 @@ export function whyHoldsUpOthers(view: NextPodView, pod: Pod): Objection | undef
   const { timelines = 0, lost = 0 } = entryOf(view, pod) ?? {};
   const startsAlone = timelines > lost || view.status.protection?.timelines?.areAllNamed === true;
   if (isReady(pod) && startsAlone) return undefined;
-  const why = isReady(pod) ? 'its restore container may wait for those pods' : 'it is not ready now';
+  const why = isReady(pod) ? "this pod's restore container may wait for those pods" : 'this pod is not ready now';
   return {
-    message: `its OrderedReady StatefulSet would create the pods with higher numbers only when this pod is ready, and ${why}`,
+    message: `the pods with higher numbers would not be created again until this pod is ready (podManagementPolicy OrderedReady), and ${why}`,
     advice: { text: 'Repair that safekeeper first' },
   };
 }

@@ -34,7 +34,7 @@ export interface Objection {
   readonly advice: Advice;
 }
 
-/** A reason against removing a pod. Such a reason does not go away until a person acts. */
+/** A reason against removing a pod. Unlike a `PassingBlocker`, it does not go away until a person acts. */
 export interface LastingBlocker extends Objection {
   readonly reason: BlockerReason;
   readonly isPassing: false;

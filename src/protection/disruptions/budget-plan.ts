@@ -25,8 +25,8 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // If the cluster cannot be scanned, leave the budget as it is, provided that every needed safekeeper still has a pod that was seen with
-  // all its replicas. The budget then works as it does while no operator runs.
+  // If the cluster cannot be scanned, leave the budget unchanged, just as if the operator were down. Do so only if each needed safekeeper
+  // still has a pod that was seen with all its replicas.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);

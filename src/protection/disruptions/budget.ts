@@ -29,7 +29,7 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;
   readonly foreign: readonly PodDisruptionBudget[];
-  /** The message with which an admission policy refuses a budget that allows no eviction. */
+  /** The error message, if an admission policy forbids budgets that block all evictions. */
   readonly refusal?: string | undefined;
 }
 
@@ -44,8 +44,10 @@ export function budgetName(cluster: string): string {
 }
 
 /**
- * Whether the spec asks for a PodDisruptionBudget that the operator cannot provide. Either somebody else's budget selects the pods or uses
- * the name meant for ours, or an admission policy refuses budgets that allow no eviction.
+ * Whether the spec asks for a PodDisruptionBudget that the operator cannot provide. There are three possible causes:
+ * - Somebody else's budget selects the pods.
+ * - Somebody else's budget has the name that the operator's budget needs.
+ * - An admission policy forbids budgets that block all evictions.
  */
 export function isObstructed({ source }: ClusterSpec, budgets: Budgets | undefined): boolean {
   const isWanted = source.kind === 'pods' && source.disruptionBudget;

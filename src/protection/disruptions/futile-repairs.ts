@@ -18,8 +18,8 @@ export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | unde
 }
 
 /**
- * Leaves out repairs in which `restore` would only fail in the same way again. Restarts for a rescue are kept, because
- * `restore` then creates a new, empty replica instead of repeating the copy that failed.
+ * Leaves out repairs in which `restore` would only fail in the same way again. Restarts for a rescue are never left out: in a rescue,
+ * `restore` creates a new, empty replica, and does not repeat the copy that failed.
  */
 export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
   const isFutile = (id: number, names: readonly string[]) =>

@@ -29,7 +29,7 @@ export type Purpose =
   /** The operator restarts a pod to give it `restore`, or to prove that `restore` works. */
   | 'Adopt'
   | 'Rollout'
-  /** The operator restarts a pod so that `restore` replaces bad replicas, also for a rescue. */
+  /** The operator restarts a pod so that `restore` replaces bad replicas. Restarts for a rescue have this purpose too. */
   | 'Repair'
   /**
    * A rescue restarts another pod, and the operator restarts this pod at the same time. The operator does so only if all timelines of this
@@ -78,7 +78,7 @@ type Rule = { readonly except: readonly Purpose[] } & (
 
 /**
  * The kinds of pod removal whose timing is decided elsewhere: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts).
- * These removals skip the rules that only look for a good moment for an automatic restart.
+ * Some rules only choose a good moment for an automatic restart, and those rules do not apply to these removals.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
@@ -144,7 +144,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   WitnessAway: {
     ask: (view, pod) =>
-      absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers, and one of them is down',
+      absentIds(view, idOf(view, pod)).length > 0 && 'the repair needs all other safekeepers, and one of them is down',
     except: [...ORDERED, ...PLAIN, 'Adopt'],
     isPassing: true,
   },

@@ -64,8 +64,8 @@ export async function mark(
 }
 
 /**
- * Removes a cluster's labels from all pods except those in `kept`. The roster annotation stays, because the pods still
- * have the `restore` container that reads it.
+ * Removes a cluster's labels from all pods except those in `kept`. The roster annotation stays, because the pods' `restore` containers
+ * still read it.
  */
 export async function releasePods(
   client: Pick<KubeClient, 'list' | 'mergePatch'>,

@@ -32,8 +32,8 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum)
     return "some timelines have no majority, and this safekeeper's disk may have their last copy";
-  // Require the other safekeepers to have all their replicas (to be verified) only if this safekeeper has all of its own. Otherwise two
-  // safekeepers with bad replicas would each wait for the other's repair, even if they have no timeline in common.
+  // Wait for the other safekeepers to be verified (seen with all their replicas) only if this safekeeper is verified itself. Otherwise two
+  // safekeepers with bad replicas would wait for each other's repair, even if they have no timeline in common.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -56,7 +56,7 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   if (known.size < USUAL_MEMBER_COUNT && view.spec.protection?.acceptedFindings?.includes('TooFewSafekeepers') !== true)
     return "fewer than three safekeepers are known, so this safekeeper's disk may have the last copy of the WAL";
   if (mayHaveAllTimelines(view, id))
-    return "the other safekeepers have no timeline, and this safekeeper's disk was never read, so that disk may have the only copies of the timelines";
+    return "the other safekeepers have no timeline, and this safekeeper's disk was never read, so that disk may have timelines that exist nowhere else";
   return view.status.missing === undefined
     ? undefined
     : "some timelines are missing, and this safekeeper's disk may have their last copy";
@@ -105,7 +105,7 @@ function objection(view: ClusterView, id: number | undefined, awaitsVerification
   const [absent] = absentIds(view, id);
   if (absent !== undefined) return `safekeeper ${absent} has no ready pod that responds to the operator`;
   if (findMissingPod(view.status.protection) !== undefined)
-    return 'the pod of a safekeeper is missing, and the operator has never seen that safekeeper';
+    return 'a pod is missing, and may belong to a safekeeper that the operator has never seen';
   if (maintenance === undefined) return 'the operator has not read the timelines';
   if (!maintenance.allowed && (id === undefined || maintenance.needed?.includes(id) !== false))
     return describeMaintenanceBlockers(maintenance);
@@ -133,7 +133,7 @@ function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Po
   );
 }
 
-/** The pod that the repair in the status is going to restart. Undefined once that pod is terminating. */
+/** The pod that is about to be restarted for a repair (`status.protection.repair`). Undefined once that pod is terminating. */
 export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
   const repair = status.protection?.repair;
   return isUnderWay(repair)

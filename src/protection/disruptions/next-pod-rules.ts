@@ -28,7 +28,7 @@ export interface NextPodView extends ClusterView {
   readonly findings?: readonly Doubt[];
 }
 
-/** Findings which mean that the next pod might not start, or might not refill its disk. */
+/** The reasons of the findings that mean that a replacement pod might not start, or might not refill its disk. */
 export const OF_NEXT_PODS = [
   'WebhookUnavailable',
   'PodRefused',
@@ -48,8 +48,7 @@ export const INJECT_RESTORE: Advice = {
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /**
- * The first finding which says that a new pod might not start, or might not refill its disk. `more` names further findings that count as
- * well.
+ * The first finding that means that a new pod might not start, or might not refill its disk. Findings whose reason is in `more` count too.
  */
 export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_NEXT_PODS, ...more);

@@ -9,8 +9,8 @@ import type { WantedRepairs } from '../scanned-cluster.ts';
 const PROBATION_MS = 60_000;
 
 /**
- * Removes the safekeepers that were just repaired from the list of wanted repairs. The new copy of a hollow replica still counts as hollow
- * until the compute has brought it up to date, so it is too early to conclude that the repair has failed.
+ * Removes the safekeepers that were just repaired from the list of wanted repairs. It is too early to tell whether their repair has failed:
+ * after a hollow replica is replaced by a copy, the copy counts as hollow too, until the compute has brought it up to date.
  */
 export function exceptOnProbation(view: ClusterView, wanted: WantedRepairs, nowMs: number): WantedRepairs {
   const isOnProbation = (id: number, names: readonly string[]) => {

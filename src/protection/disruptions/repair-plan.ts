@@ -29,7 +29,7 @@ const GONE_AGAIN_MS = 2 * 60_000;
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /**
- * A rescue may restart one safekeeper this many times without a delay in between. A rescue needs that many restarts if it has to pass WAL
+ * A rescue may restart one safekeeper this many times without a delay in between. That many restarts are needed when a rescue passes WAL
  * from remote storage to the pageserver.
  */
 const RESCUE_RESTARTS = 4;
@@ -41,9 +41,9 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * Limits the restarts for a crashing safekeeper or a stuck replica (`GUESSES`). Once this many of them have not helped, the operator delays
- * every further restart of that safekeeper for the same cause, whichever timelines are affected. Until then, a restart is delayed only if
- * it concerns the same timelines as the previous restart.
+ * Limits the restarts of a safekeeper that crashes or has a stuck replica (`GUESSES`). Normally a restart is delayed only if it is for the
+ * same timelines as the previous restart. After this many unsuccessful restarts for one cause, every further restart for that cause is
+ * delayed, even for other timelines.
  */
 const GUESSES_MAX = 2;
 
@@ -142,8 +142,8 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 }
 
 /**
- * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair has succeeded once the new pod has all
- * its replicas. The repair has failed if the same replicas need a repair again before the new pod has been seen with all its replicas.
+ * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair succeeds as soon as the new pod has all
+ * its replicas. If the same replicas need another repair before that, the repair has failed.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;

@@ -16,8 +16,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
   const others = view.pods.filter((pod) => ids.includes(idOf(view, pod) ?? NaN) && !isTerminating(pod));
   const group = [first, ...others];
-  // Do not restart pods together if they are in one OrderedReady StatefulSet. For example, `restore` in sk-0 would wait for an answer from
-  // sk-1, which the StatefulSet creates only when sk-0 is ready.
+  // Do not restart pods together if they are in one OrderedReady StatefulSet, because they would wait for each other. For example,
+  // `restore` in sk-0 would wait for an answer from sk-1, but the StatefulSet does not create sk-1 until sk-0 is ready.
   const holdsUpAnother = (pod: Pod) =>
     group.some(({ metadata }) => comesAfter(`pod/${metadata.name}`, pod, view.owners?.get(pod)?.workload));
   if (group.some(holdsUpAnother)) return [];

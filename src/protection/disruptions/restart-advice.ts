@@ -14,7 +14,7 @@ export function adviseRestart(view: GateView, pods: readonly Pod[], text: string
     .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))
     .map((pod) => ({ pod, blocker: blockersOf(view, pod, 'Request')[0] }));
   const { pod, blocker } = asked.find((each) => each.blocker === undefined) ?? asked[0] ?? {};
-  if (pod === undefined) return { text: 'Wait for the next pod' };
+  if (pod === undefined) return { text: 'Wait for the replacement pod' };
   return blocker === undefined
     ? { text, action: { kind: 'Repair', safekeeper: idOf(view, pod) ?? pod.metadata.name } }
     : keepPod(pod.metadata.name, blocker);

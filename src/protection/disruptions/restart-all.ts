@@ -8,7 +8,7 @@ import { blockersOf, type GateView } from './gate.ts';
 export interface RestartOfAll {
   /** The pods, in the order in which they are deleted. */
   readonly pods: readonly Pod[];
-  /** The reasons against the restart. Reasons that last until a person acts come first. Each message names its pod or safekeeper. */
+  /** The reasons against the restart, beginning with those that only a person can resolve. Each message names its pod or safekeeper. */
   readonly blockers: readonly Blocker[];
 }
 
@@ -44,12 +44,10 @@ export function planRestartOfAll(view: GateView): RestartOfAll {
 function ofCluster({ status, spec }: GateView, pods: readonly Pod[]): Blocker[] {
   if (pods.length === 0) return [passing('PodMissing', 'no safekeeper has a pod')];
   if (findMissingPod(status.protection) !== undefined)
-    return [
-      passing('PodMissing', 'the pod of a safekeeper is missing, and the operator has never seen that safekeeper'),
-    ];
+    return [passing('PodMissing', 'a pod is missing, and may belong to a safekeeper that the operator has never seen')];
   if (status.maintenance === undefined) return [passing('Needed', 'the operator has not read the timelines')];
-  // Wait until all migrations have ended. If a safekeeper is down when a migration takes a timeline away from it, the storage controller
-  // deletes that replica later, and that deletion also removes the timeline's WAL from remote storage.
+  // Wait until all migrations have ended. A migration removes a replica from one safekeeper. If that safekeeper is down, the storage
+  // controller deletes the replica later. Such a late deletion also removes the timeline's WAL from remote storage.
   const mayMigrate =
     spec.storageController !== undefined &&
     status.replacements?.some(({ copied, timelines }) => copied < timelines) === true;

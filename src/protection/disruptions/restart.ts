@@ -4,8 +4,8 @@ import { blockersOf, type GateView, type Purpose } from './gate.ts';
 /** A pod that the operator wants to evict or delete. */
 export interface Restart {
   /**
-   * A pod is normally evicted, so that the PodDisruptionBudget or our webhook can keep a drain from evicting a second pod at the same time.
-   * `Delete` bypasses the budget. It is used, for example, for a pod whose safekeeper is down anyway.
+   * Normally the operator evicts the pod. The PodDisruptionBudget or our webhook can then stop a node drain from evicting a second pod at
+   * the same time. `Delete` bypasses the budget. It is used, for example, for a pod whose safekeeper is down anyway.
    */
   readonly kind: 'Evict' | 'Delete';
   /** Why the pod is restarted: `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or the cause of a repair. */

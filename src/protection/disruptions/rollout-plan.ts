@@ -45,8 +45,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // A pod that is ready may still serve computes, even if the operator's last scan got no response from it. So such a pod gets the
-      // purpose `Rollout`, for which gate.ts allows the deletion only if the new pod can start. `Revive` skips that check.
+      // A ready pod may still serve computes, even if it did not respond to the operator's last scan. So use the purpose `Rollout`: gate.ts
+      // then allows the deletion only if the new pod can start. The purpose `Revive` skips that check.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);
@@ -67,8 +67,8 @@ export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | und
 }
 
 /**
- * Why a rollout may not replace a healthy pod now. All conditions for a drain's eviction must hold. In addition, the pod that the rollout
- * replaced last must be healthy again.
+ * Why a rollout may not replace a healthy pod now. A rollout has to meet the same conditions as a drain. In addition, the most recently
+ * replaced pod must be healthy again.
  */
 export function whyNoTurn(view: RolloutView): string | undefined {
   const pods = podsInUse(view);
@@ -84,7 +84,7 @@ export function whyNoTurn(view: RolloutView): string | undefined {
     about((pod) => !isReady(pod) && view.rolloutStates.get(pod) !== 'Outdated', 'is not ready') ??
     about(
       (pod) => isNeeded(pod) && !isVerified(view, pod),
-      'lacks a replica, or a compute does not stream to it yet',
+      'lacks a replica, or is not yet receiving WAL from a running compute',
     ) ??
     about((pod) => view.rolloutStates.get(pod) === 'Unproven', 'has not been ready for minReadySeconds')
   );
@@ -101,8 +101,9 @@ function podsInUse(view: ClusterView): Pod[] {
 function isBroken(view: RolloutView, pod: Pod): boolean {
   if (Math.abs(view.nowMs - startedAtMs(pod)) < STARTING_MS) return false;
   const keepsDisk = isPersistent(layoutOf(pod, view.identities));
-  // Do not treat a pod as broken if it is not ready only because its node has stopped reporting. Its safekeeper may still be serving
-  // computes. If the pod were deleted, the kubelet would stop that safekeeper at an unforeseeable time, when the node reports again.
+  // A pod may be marked as not ready merely because its node has stopped reporting. Such a pod does not count as broken, because its
+  // safekeeper may still be serving computes. Deleting the pod would stop that safekeeper at an unforeseeable time: whenever the node
+  // reports again.
   if (!isReady(pod)) return !isUnreported(pod) && restoreState(pod)?.running === undefined && !isRestarting(view, pod);
   const others = podsInUse(view).filter((other) => other !== pod);
   const areOthersHealthy =

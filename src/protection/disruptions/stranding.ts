@@ -37,7 +37,7 @@ export function whyOutOfOrder({ pods, owners }: NextPodView, pod: Pod): Objectio
   return awaited === undefined
     ? undefined
     : {
-        message: `its OrderedReady StatefulSet would not create it again until pod ${awaited} is ready`,
+        message: `its OrderedReady StatefulSet would not create a replacement pod until pod ${awaited} is ready`,
         advice: { text: 'Bring that pod back first' },
       };
 }
@@ -117,16 +117,16 @@ function ofNode(view: NextPodView, pod: Pod, site: Site): Obstacle[] {
   const { namespace, name } = rival.metadata;
   return [
     {
-      message: `pod ${namespace}/${name} waits for a node, and could take this pod's place on ${its}`,
-      advice: { text: 'Make room for that pod elsewhere' },
+      message: `pod ${namespace}/${name} is pending, and could take the restarted pod's place on node ${node.metadata.name}`,
+      advice: { text: 'Make room for the pending pod on another node' },
       isCertain: false,
     },
   ];
 }
 
 /**
- * Whether the safekeeper's data exists only on the pod's node. A `hostPath` volume counts too, although such a volume does not make the
- * scheduler put the next pod on the same node.
+ * Whether the safekeeper's data exists only on the pod's node. A `hostPath` volume counts too, although the scheduler does not keep a pod
+ * with such a volume on its node.
  */
 function hasLocalData({ identities }: NextPodView, pod: Pod, { volumes, nodes }: Site): boolean {
   const layout = layoutOf(pod, identities);

@@ -45,11 +45,11 @@ export async function takeTurn(
 
 /**
  * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or no pods if somebody else took
- * the lock first. The lock holds other removals back only until the group's first pod is terminating. That is enough, because once the
- * first pod is terminating, the rules in gate.ts let nobody else remove a pod.
+ * the lock first. The lock blocks other removals only until the group's first pod is terminating. From then on, the rules in gate.ts block
+ * them.
  *
- * The lock is an annotation on the cluster's pod whose name sorts first. The write succeeds only if that pod is unchanged since the caller
- * read it. So of two simultaneous callers, only one gets the lock.
+ * The lock is an annotation on one of the cluster's pods: the first in alphabetical order. Writing the annotation succeeds only if that pod
+ * is unchanged since the caller read it. So if two callers try at the same time, only one gets the lock.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

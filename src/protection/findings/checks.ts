@@ -18,8 +18,8 @@ import { checkUnidentified } from './unidentified.ts';
 import type { Advice } from '../../domain/advice.ts';
 
 /**
- * A finding is reported when a copy of a timeline would have this many WAL segments. That leaves time to act before the timeline reaches
- * the limit at which safekeepers refuse to copy it.
+ * The operator reports a finding if copying a timeline would take more than this many WAL segments. The threshold is below the limit at
+ * which safekeepers refuse to copy a timeline, so that there is time to act.
  */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
 
@@ -80,7 +80,7 @@ function checkBudgets(evidence: Evidence): Finding[] {
     ];
   const cause =
     first === undefined
-      ? `A policy refuses a PodDisruptionBudget that allows no eviction (${budgets?.refusal}), so a drain may evict a safekeeper that timelines need.`
+      ? `An admission policy does not let the operator's PodDisruptionBudget block all evictions (${budgets?.refusal}), so a drain might evict a safekeeper that timelines need.`
       : `PodDisruptionBudget ${first.metadata.name} is used instead of the operator's own budget, but counts a ready pod as healthy even if its disk is empty.`;
   const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
   const message = `${cause} The operator's webhook does not guard evictions either${why}, so the operator restarts no pod for a repair.`;
@@ -130,7 +130,10 @@ function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   if (short === undefined) return [];
   const message = `Workload ${short.metadata.name} has only ${knownCount} of ${short.spec.replicas} pods, so timelines may have a member that the operator has never seen.`;
   return [
-    finding('PodMissing', message, { text: 'See why the next pod is refused', action: { kind: 'ListRefusals' } }),
+    finding('PodMissing', message, {
+      text: 'See why the API server refuses to create the missing pod',
+      action: { kind: 'ListRefusals' },
+    }),
   ];
 }
 
@@ -146,7 +149,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
         finding('DataVolumeUnknown', `Cannot determine the data volume of ${names}.`, {
-          text: 'Give the name "safekeeper" to the container that runs the safekeeper, and pass --datadir with an absolute path. If the volume mount has a subPathExpr, define the variables that it uses directly in the container env',
+          text: 'Give the name "safekeeper" to the container that runs the safekeeper, and pass --datadir with an absolute path. If the volume mount has a subPathExpr, its variables must be defined directly in the env of that container',
         }),
     ),
     ...findingFor(
@@ -154,7 +157,7 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
       (names) =>
         finding(
           'NoPersistentVolume',
-          `The data of ${names} is on no persistent volume, so deleting a pod loses a disk.`,
+          `The data of ${names} is not on a persistent volume, so deleting a pod erases that pod's data.`,
           isRefilled
             ? { text: 'Mount a PersistentVolumeClaim at the data directory' }
             : {
@@ -171,9 +174,10 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart must not change the condition `Protected`. In a cluster without findings, ignore the restarting safekeeper, so that
-  // the cluster stays protected. In a cluster with findings, report the safekeeper as absent, so that the cluster stays unprotected even if
-  // the other findings disappear with the old pod.
+  // A planned restart must not change the condition `Protected`:
+  // - In a cluster without findings, ignore the restarting safekeeper, so that the cluster stays protected.
+  // - In a cluster with findings, report that safekeeper as absent. The cluster then stays unprotected, even if the other findings
+  //   disappear with the deleted pod.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
@@ -277,7 +281,7 @@ function checkSpread(evidence: Evidence): Finding[] {
     return [
       finding(
         'MajorityOnOneNode',
-        `${node.names} run on the same node, ${node.place}, whose loss breaks the quorum.`,
+        `${node.names} run on the same node, ${node.place}. Losing that node would break the quorum.`,
         spreadOrAccept(evidence, 'MajorityOnOneNode'),
       ),
     ];
@@ -286,7 +290,7 @@ function checkSpread(evidence: Evidence): Finding[] {
     return [
       finding(
         'MajorityInOneZone',
-        `${zone.names} run in the same zone, ${zone.place}, whose loss breaks the quorum.`,
+        `${zone.names} run in the same zone, ${zone.place}. Losing that zone would break the quorum.`,
         spreadOrAccept(evidence, 'MajorityInOneZone'),
       ),
     ];
@@ -348,9 +352,13 @@ function checkVersions(evidence: Evidence): Finding[] {
       unread.map((id) => surveys.get(id)?.problem).find((problem) => problem !== undefined) ?? 'no response yet';
     const who = all.length === 0 ? 'the safekeepers' : `safekeeper ${unread.join(', ')}`;
     findings.push(
-      finding('Undetermined', `Cannot check ${who} (version, membership generations, amount of WAL): ${why}.`, {
-        text: 'Check again when the SafekeeperCluster is Ready',
-      }),
+      finding(
+        'Undetermined',
+        `Cannot check the version, the membership generations or the amount of WAL of ${who}: ${why}.`,
+        {
+          text: 'Check again when the SafekeeperCluster is Ready',
+        },
+      ),
     );
   }
   return findings;

@@ -16,7 +16,7 @@ export interface Registration {
 export interface Evidence extends RolloutView {
   readonly surveys: ReadonlyMap<number, Survey>;
   readonly zones: Zones;
-  /** Messages that each say that several addresses have responded with one and the same safekeeper id. */
+  /** One message for each safekeeper id that was reported from more than one address. */
   readonly conflicts: readonly string[];
   /** Whether an administrator has allowed the operator to change the pods. */
   readonly mayChange?: boolean | undefined;

@@ -19,7 +19,8 @@ import { namePods, type Pod } from '../pods/pod.ts';
 import { storeMessage } from '../../api/command.ts';
 
 /**
- * The reasons of findings, sorted so that a problem comes before the problems that it can cause. docs/guides/protection.md explains each.
+ * All values of a finding's `reason`. If one problem can cause another, the cause is listed first. docs/guides/protection.md explains each
+ * value.
  */
 export const FINDING_REASONS = [
   'NoPods',

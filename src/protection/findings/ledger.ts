@@ -33,8 +33,8 @@ export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
 }
 
 /**
- * Whether the `restore` container in the template of the next pod would not read the ledger. False if the template has no `restore`,
- * because the webhook then adds an up-to-date container, which reads the ledger.
+ * Whether the pod's replacement would get a `restore` container that does not read the ledger. False if the pod template has no `restore`,
+ * because the webhook then adds an up-to-date container.
  */
 function lacksLedger(pod: Pod, next: Pod): boolean {
   const report = findRestore(pod)?.image === findRestore(next)?.image ? restoreReport(pod) : undefined;

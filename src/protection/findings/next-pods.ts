@@ -15,8 +15,8 @@ import { type Finding, APPLY_MANIFESTS, finding, findingFor, restartOne, setting
 import type { Advice, Steps } from '../../domain/advice.ts';
 
 /**
- * Checks whether a pod that is created now would be admitted, start, have `restore`, pull its image, reach its peers,
- * and be able to write its disk.
+ * Checks a pod that would be created now: would it be admitted, start, have `restore`, pull its image, reach its peers, and be able to
+ * write to its disk?
  */
 export function checkNextPods(evidence: Evidence): Finding[] {
   return [
@@ -50,7 +50,7 @@ function checkContainer(evidence: Evidence): Finding[] {
   const need = needsRestore(evidence);
   const unselected = rehearsals.find(({ restore }) => restore === 'Unselected');
   if (unselected !== undefined) {
-    const message = `The next pod of ${unselected.of} would not match the selector, so the operator would neither find it nor give it a restore container.`;
+    const message = `A replacement pod of ${unselected.of} would not match the selector, so the operator would neither find that pod nor give it a restore container.`;
     return [
       finding('NoRestore', message, {
         text: "In spec.discovery.pods.selector, use only labels that are also in the workload's own selector",
@@ -75,7 +75,7 @@ function checkContainer(evidence: Evidence): Finding[] {
   const losing = rehearsals.find(({ restore }) => restore === 'None');
   return losing === undefined
     ? []
-    : [describe(`The next pod of ${losing.of} would have no restore container`, adviseRestarts(evidence, []))];
+    : [describe(`A replacement pod of ${losing.of} would have no restore container`, adviseRestarts(evidence, []))];
 }
 
 function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
@@ -96,7 +96,7 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
     ];
   if (protection?.injectRestore === true && protection.restartPods === true)
     return {
-      text: 'The operator restarts these pods, one at a time. status.protection.nextRestart says what it waits for',
+      text: 'The operator restarts these pods, one at a time. status.protection.nextRestart says what the next restart is waiting for',
     };
   return {
     text: 'Let the operator restart the pods, one at a time',
@@ -119,8 +119,8 @@ function checkRegistration(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports what the dry runs of the workloads' next pods have found. Each reason is reported only once, because the workloads usually fail
- * in the same way.
+ * Reports the problems found in the dry runs of replacement pods. Each reason is reported only once, because all workloads usually fail in
+ * the same way.
  */
 function checkAdmission(evidence: Evidence): Finding[] {
   const all = evidence.rehearsals?.flatMap((rehearsal) => judgeAdmission(evidence, rehearsal) ?? []) ?? [];
@@ -130,9 +130,13 @@ function checkAdmission(evidence: Evidence): Finding[] {
 function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal): Finding | undefined {
   if (admission === undefined)
     return evidence.registration?.problem === undefined
-      ? finding('Undetermined', `The next pod of ${of} has not been tried yet in a dry run.`, {
-          text: 'Check again in a moment',
-        })
+      ? finding(
+          'Undetermined',
+          `The next pod of ${of} has not been tried yet: no dry run has shown whether the API server would accept a replacement pod.`,
+          {
+            text: 'Check again in a moment',
+          },
+        )
       : undefined;
   switch (admission.kind) {
     case 'Admitted':
@@ -142,17 +146,17 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
     case 'PodRefused':
       return finding(
         'PodRefused',
-        `The API server refuses the next pod of ${of} in the operator's dry run: ${admission.message}.`,
+        `In the operator's dry run, the API server refuses a replacement pod of ${of}: ${admission.message}.`,
         admission.message.includes('exceeded quota')
           ? { text: 'Raise the quota, or lower the resource requests of the pods' }
           : {
-              text: "Change the pod template, or the policy that refuses it. If the policy depends on who creates the pod, exempt the operator's service account",
+              text: "Change either the pod template or the policy that refuses the pod. If the policy depends on who creates the pod, exempt the operator's service account",
             },
       );
     case 'NotAllowed':
       return finding(
         'Undetermined',
-        `The operator is not allowed to try the next pod of ${of} in a dry run, so it cannot tell whether real pods are accepted: ${admission.message}.`,
+        `The operator is not allowed to try a replacement pod of ${of} in a dry run, so it cannot tell whether the API server would accept a real pod: ${admission.message}.`,
         adviseTrial(evidence),
       );
     case 'RestoreRefused':
@@ -160,11 +164,13 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
     case 'Unknown': {
       const fix = admission.isForbidden
         ? [
-            { text: "Allow dry runs of pods, and listing ResourceQuotas, for the operator's service account" },
+            {
+              text: "Allow dry runs of pods for the operator's service account, and let that account list ResourceQuotas",
+            },
             APPLY_MANIFESTS,
           ]
         : { text: 'The operator tries again' };
-      return finding('Undetermined', `Cannot try the next pod of ${of} in a dry run: ${admission.message}.`, fix);
+      return finding('Undetermined', `Cannot try a replacement pod of ${of} in a dry run: ${admission.message}.`, fix);
     }
   }
 }
@@ -179,7 +185,7 @@ function webhookNotCalled(evidence: Evidence, byPolicy = false): Finding {
         'WebhookUnavailable',
         `${effect}: the webhook's certificate expired at ${formatTimestamp(certificateExpiresAtMs)}.`,
         {
-          text: `Renew the certificate in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret, so that the operator issues a new certificate`,
+          text: `Renew the certificate in the webhook's Secret in namespace ${operator?.namespace}. Or empty that Secret, and the operator will issue a new certificate`,
         },
       )
     : finding('WebhookUnavailable', `${effect}: the API server did not reach the webhook in a dry run.`, {
@@ -192,7 +198,7 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
   const isRoot = injection.ok && injection.value.container.securityContext?.runAsUser === 0;
   return finding(
     'RestoreRefused',
-    `The API server refuses the next pod of ${of} because of its restore container: ${refusal}.${withheldNote(evidence)}`,
+    `The API server refuses a replacement pod of ${of} because of the pod's restore container: ${refusal}.${withheldNote(evidence)}`,
     isRoot
       ? {
           text: "That container starts as root, because the pod names no user. Set runAsUser to the safekeepers' user",
@@ -210,7 +216,7 @@ function withheldNote({ withheld }: Evidence): string {
 function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
   const { of, missingReference } = rehearsals.find((each) => each.missingReference !== undefined) ?? {};
   if (missingReference === undefined) return [];
-  const message = `The next pod of ${of} would not start: ${missingReference} does not exist.`;
+  const message = `A replacement pod of ${of} would not start: ${missingReference} does not exist.`;
   return [
     finding('PodWouldNotStart', message, {
       text: `Create what is missing in namespace ${namespace}, or remove the reference from the pod template`,
@@ -221,7 +227,7 @@ function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
 function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
   const { of, unreadReference } = rehearsals.find((each) => each.unreadReference !== undefined) ?? {};
   if (unreadReference === undefined) return [];
-  const message = `Cannot check that ${unreadReference} exists. The next pod of ${of} needs it.`;
+  const message = `Cannot check that ${unreadReference} exists. A replacement pod of ${of} would need it.`;
   return [
     finding('Undetermined', message, {
       text: "Grant the operator's service account the permission to get that object",
@@ -240,7 +246,9 @@ function checkTakenBack(evidence: Evidence): Finding[] {
     finding(
       reason === 'RestoreRefused' ? reason : 'RestoreDoesNotRun',
       `A pod could not start because of its restore container: ${message}.${withheldNote(evidence)}`,
-      { text: 'Correct the cause. The operator adds the container again when the operator image or the spec changes' },
+      {
+        text: 'Correct the cause. The operator adds the container again after the operator image or the spec has changed',
+      },
     ),
   ];
 }
@@ -323,7 +331,7 @@ function outsideOutages({ pods, status }: Evidence): Pod[] {
   return pods.filter(({ spec }) => down.every(({ node }) => node !== spec.nodeName));
 }
 
-/** Reports the problems that `restore` containers found when their pods started. */
+/** Reports problems from the last run of each pod's `restore` container. */
 function checkStarts(evidence: Evidence): Finding[] {
   const { pods, namespace, spec } = evidence;
   const findings = outsideOutages(evidence).flatMap((pod) => {
@@ -348,10 +356,10 @@ function checkStarts(evidence: Evidence): Finding[] {
     if (missed === undefined) return [];
     return finding(
       'PeersUnreachable',
-      `${whose} could not reach ${missed.url}, although that pod was ready: ${missed.problem}.`,
+      `${whose} could not reach ${missed.url}, although the pod at that address was ready: ${missed.problem}.`,
       [
         {
-          text: 'Let init containers reach the safekeepers: with a service mesh, use native sidecars, or exempt the safekeeper ports from the mesh',
+          text: 'Let init containers reach the safekeepers. If you have a service mesh, either use native sidecars or exempt the safekeeper ports from the mesh',
         },
         restartOne(evidence, 'Then restart the pod', [pod]),
       ],

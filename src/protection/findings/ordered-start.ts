@@ -25,7 +25,7 @@ export function checkOrderedStart({ pods, owners, identities }: Evidence): Findi
   return findingFor(pods.filter(wouldWait), (names) =>
     finding(
       'RestoreOutdated',
-      `On an empty disk, the outdated restore container of ${names} would wait for the pods with higher numbers. That is a deadlock, because the OrderedReady StatefulSet creates those pods only after that container has finished.`,
+      `On an empty disk, the outdated restore container of ${names} would wait for the pods with higher ordinals. That is a deadlock, because the OrderedReady StatefulSet creates those pods only after that container has finished.`,
       APPLY_PATCHES,
     ),
   );

@@ -5,8 +5,8 @@ import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
 /**
- * How much each timeline adds to the pause between two requests for a safekeeper's settings and timelines. The pause grows with the number
- * of timelines because each timeline adds about 1.5 KiB to the response.
+ * The operator regularly asks each safekeeper for its settings and timelines. Between two requests it waits at least this long per
+ * timeline, because each timeline adds about 1.5 KiB to the response.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 

@@ -6,9 +6,9 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Advice } from '../../domain/advice.ts';
 
-/** A pod counts as down only after it has not been ready for this long. Until then it may be starting. */
+/** A pod counts as down once it has been unready for this long. Until then it may merely be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
-/** The most pods that the finding names. Its advice has one command for each pod, and the length of that advice is limited. */
+/** The maximum number of pods that the finding names. The advice has one command for each pod, and its length is limited. */
 const PODS_SHOWN = 3;
 
 /**

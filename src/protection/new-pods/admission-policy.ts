@@ -29,8 +29,8 @@ const PLURAL = 'mutatingadmissionpolicies';
 /** The API versions of mutating policies. `v1` exists since Kubernetes 1.36, and the earlier versions need a feature gate. */
 const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
 /**
- * The most bytes that the admission policy may have: a third of etcd's limit for one object. That is enough for about a hundred
- * safekeepers, in clusters of three.
+ * The maximum size of the admission policy: a third of etcd's limit for one object. That is enough for about a hundred safekeepers, in
+ * clusters of three.
  */
 const POLICY_BYTES_MAX = 512 * 1024;
 /**
@@ -95,7 +95,7 @@ export async function writePolicy(
       await client.apply(bindings, { metadata, spec: { policyName: at.name } }, APPLY, signal);
   }
   if (!fits)
-    throw new Failure('TooLarge', `the policy would have more than ${POLICY_BYTES_MAX} bytes`, { retry: 'never' });
+    throw new Failure('TooLarge', `the policy would be larger than ${POLICY_BYTES_MAX} bytes`, { retry: 'never' });
 }
 
 function headingOf({ namespace, name }: Required<ObjectName>, id: number | ''): string {
@@ -111,8 +111,9 @@ function specOf(expressions: readonly string[]): object {
       },
       resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
     },
-    // Tell the API server to ignore errors in this policy, because the policy is applied to all pods of these namespaces and must not block
-    // unrelated ones. If the policy fails on a safekeeper's pod, the pod depends on the webhook and its `failurePolicy`.
+    // Tell the API server to ignore errors in this policy. The policy applies to all pods in the safekeepers' namespaces, and must not
+    // block unrelated pods. If the policy fails on a safekeeper's pod, the webhook still handles that pod, with the webhook's own
+    // `failurePolicy`.
     failurePolicy: 'Ignore',
     reinvocationPolicy: 'Never',
     mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),

@@ -14,8 +14,8 @@ type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatc
 
 /**
  * Makes StatefulSets and ReplicaSets create their missing pods as soon as the webhook is back up. While the webhook is down, the API server
- * may refuse to create their pods. Their controllers then double the delay before each retry, up to 17 minutes. Any change of the workload
- * ends that delay, so this class writes an annotation on workloads that lack pods.
+ * may refuse to create pods. After each refusal, Kubernetes waits twice as long before it tries again, up to 17 minutes. Any change to the
+ * workload ends that wait, so this class writes an annotation on workloads that lack pods.
  */
 export class HeldWorkloads {
   private readonly options: Options;

@@ -27,7 +27,7 @@ export interface RegistrarOptions extends WakeUps {
   readonly log: Logger;
 }
 
-/** For each kind of request that the webhook should get (`inject`, `evict`), the result of the last attempt to register the webhook. */
+/** The result of the last attempt to register the webhook, for each kind of request (`inject`, `evict`). */
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
 /**
@@ -88,7 +88,7 @@ export class Registrar {
     if (problem !== undefined || evidence.rehearsals?.some((each) => each.admission?.kind === 'NotInjected') === true)
       this.held.noteOutage();
     else if (inject !== undefined)
-      await attempt(round, 'make workloads retry the pods that were refused', () =>
+      await attempt(round, 'prompt the StatefulSets and ReplicaSets to create their missing pods', () =>
         this.held.wake(evidence.namespace, inject.selector, round.signal),
       );
     if (webhook !== undefined && problem === undefined)

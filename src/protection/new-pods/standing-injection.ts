@@ -14,8 +14,9 @@ import { dryRunName } from '../proofs/dry-run.ts';
 import { BY_POLICY } from '../webhook/admit.ts';
 import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '../webhook/cel.ts';
 
-// Builds the CEL expressions of the MutatingAdmissionPolicy. There is one for each safekeeper, and it adds `restore` to that safekeeper's
-// next pod, as the webhook would. The API server evaluates the expressions itself, so they work while no operator runs.
+// Builds the CEL expressions of the MutatingAdmissionPolicy, one for each safekeeper. When a safekeeper's pod is replaced, the expression
+// adds `restore` to the new pod, as the webhook would. The API server evaluates the expressions itself, so they work while no operator
+// runs.
 
 /**
  * The admission policy's expression for each safekeeper id. The value `Keep` leaves the safekeeper's current expression in the policy
@@ -34,7 +35,7 @@ export function planStandingInjections(evidence: Evidence): StandingInjections {
     wanted.flatMap(({ id }) => {
       const pod = pods.find((each) => idOf(evidence, each) === id);
       // If the pod's workload could not be read, keep the CEL expression that the admission policy already has. An expression built from
-      // the running pod might not fit the next pod, because the workload's template may have changed.
+      // the running pod might not fit that pod's replacement, because the workload's template may have changed.
       const isUnread = pod !== undefined && hasTemplate(pod) && !evidence.owners.has(pod);
       const expression =
         pod === undefined || operator === undefined || isUnread
@@ -99,9 +100,9 @@ function isNextPodOf(pod: Pod): string {
 }
 
 /**
- * CEL conditions that hold if the new pod has the same command, data directory, volume and user as the pod for which the operator prepared
- * `restore`. The pod template may change while no operator runs. Without these conditions, the prepared `restore` could then refill the
- * wrong directory, or run as the wrong user.
+ * CEL conditions that hold if the new pod has the same command, data directory, volume and user as the current pod. The operator builds
+ * `restore` for the current pod, but the pod template may change while no operator runs. Without these conditions, `restore` could then
+ * refill the wrong directory, or run as the wrong user.
  */
 function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: Layout, restore: Container): string[] {
   const isOfDirectory = (value = '') =>
@@ -133,8 +134,8 @@ function isLaidOutAs({ spec }: Pod, { container: main, dataDirectory, volume }: 
 }
 
 /**
- * Makes the admission policy copy the values of the safekeeper's environment variables from the new pod, instead of containing the values
- * itself. The values may be secret keys, and people who may not read the pod may still be allowed to read the policy.
+ * Keeps the values of the safekeeper's environment variables out of the admission policy. The policy copies them from the new pod instead.
+ * The values may be secret keys, and some people may be allowed to read the policy but not the pod.
  */
 function withoutSecrets(restore: Container, main: Container): object {
   const own = `object.spec.containers.filter(c, c.name == ${literal(main.name)})[0]`;

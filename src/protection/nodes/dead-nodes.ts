@@ -50,7 +50,7 @@ export interface DeadNodesOptions extends OutagesOptions {
 export interface NodesOutcome {
   readonly protection: Pick<ProtectionStatus, 'outages' | 'retainedVolumes'>;
   readonly internal: Pick<NonNullable<SafekeeperClusterStatus['internal']>, 'places' | 'newDisk'>;
-  /** The event for a pod that this reconcile has evicted or deleted. */
+  /** If this reconcile has evicted or deleted a pod, the event that reports it. */
   readonly removal?: PodEvent | undefined;
 }
 
@@ -65,7 +65,7 @@ interface Turn {
 }
 
 const SURROUNDINGS_RECHECK_MS = 20_000;
-/** The operator abandons a volume replacement if it has not deleted the old claim this long after deciding on the replacement. */
+/** After deciding to replace a volume, the operator has this long to delete the old claim. Otherwise it abandons the replacement. */
 const START_TIMEOUT_MS = 5 * 60_000;
 
 /**
@@ -248,8 +248,8 @@ export class DeadNodes {
   }
 
   /**
-   * Updates the list of old volumes that were kept after a replacement. A volume is added when its claim has been deleted, and removed when
-   * somebody deletes the volume.
+   * Updates the list of old volumes that were kept after a replacement. A volume joins the list once its claim has been deleted, and stays
+   * in the list until somebody deletes the volume.
    */
   private async readRetained({ signal }: Round, before: readonly RetainedVolume[], facts: DiskFacts | undefined) {
     const added = facts === undefined || hasOldVolume(facts) ? undefined : facts.decided?.volume;

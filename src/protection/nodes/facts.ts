@@ -66,12 +66,12 @@ export interface DiskFacts extends Surroundings {
   readonly outage: Outage | undefined;
   /** The stored decision to give this safekeeper a new volume, if any. */
   readonly decided: NewDisk | undefined;
-  /** Why the safekeeper's next pod would not be created with a working `restore`, as far as the caller can tell. */
+  /** Why the safekeeper's replacement pod would not get a working `restore`, as far as the caller can tell. */
   readonly nextPodProblem: string | undefined;
   /**
-   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`. That command does
-   * not wait for the node to return. The command may also put a majority of the safekeepers on one node or in one zone, if
-   * `acceptedFindings` allows that.
+   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`. Unlike the
+   * operator, that command does not wait for the safekeeper's node to return. It can also put a majority of the safekeepers on one node or
+   * in one zone, if `acceptedFindings` allows that.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** Set if a person has agreed to discard the disk, although it may have the last copy of some commits. */

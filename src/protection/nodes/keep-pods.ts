@@ -9,9 +9,9 @@ import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import { claimNameOf, readDisk } from './facts.ts';
 
-// Keeps Kubernetes from evicting safekeeper pods from dead nodes. Kubernetes gives a dead node one of the taints below, and evicts its pods
-// five minutes later. An `OrderedReady` StatefulSet creates an evicted pod again only when all pods with lower ordinals are ready. So if
-// the nodes of sk-0 and sk-1 die and only sk-1's node returns, sk-1 would get no pod, although its disk is intact.
+// Keeps Kubernetes from evicting safekeeper pods from dead nodes. Kubernetes gives a dead node one of the taints below, and evicts the
+// node's pods five minutes later. An `OrderedReady` StatefulSet does not replace an evicted pod until all pods with lower ordinals are
+// ready. So if the nodes of sk-0 and sk-1 die and only sk-1's node returns, sk-1 would get no pod, although its disk is intact.
 
 const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
 

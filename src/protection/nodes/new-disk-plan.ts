@@ -48,7 +48,7 @@ export type DiskWrite =
  * make the operator give up one disk after another.
  */
 const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
-/** Nodes that go down within this time of each other are assumed to have a common cause, which is usually temporary. */
+/** If several nodes go down within this time, the operator assumes a common cause. Such a cause is usually temporary. */
 const AT_ONCE_MS = 15 * 60_000;
 /**
  * Matches the annotations by which Kubernetes ties a claim to its volume and node. `last-applied-configuration` matches
@@ -64,8 +64,8 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
   // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The deletion cannot be undone, so the
-  // safekeeper would lose its disk at its next restart, whenever that comes. It is safer to evict the pod now, as soon as the
-  // PodDisruptionBudget allows the eviction.
+  // safekeeper would lose its disk at its next restart, at an unforeseeable time. It is safer to evict the pod as soon as the
+  // PodDisruptionBudget allows.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
@@ -112,8 +112,8 @@ function decide(facts: DiskFacts): DiskStep {
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // On a cordoned node the delay counts from the start of the outage, because the kubelet has confirmed that the safekeeper's process has
-  // ended. On any other node the delay counts from when the operator began to find no sign that the safekeeper still runs.
+  // On a cordoned node, the delay begins with the outage, because the kubelet has confirmed that the safekeeper's process has ended. On any
+  // other node, the delay begins only once the safekeeper shows no sign of life (`silentSince`).
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -175,7 +175,7 @@ function whyNotYet(facts: DiskFacts): string | undefined {
   );
   return waiting === undefined
     ? undefined
-    : `pod ${waiting.metadata.name} is also getting a new disk and has no node yet, so this safekeeper's new pod could end up on the same node as that pod`;
+    : `pod ${waiting.metadata.name} is also getting a new disk and has no node yet, so two safekeepers could end up on the same node`;
 }
 
 /**
@@ -238,7 +238,9 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
   return why === undefined ? undefined : { why, reason };
 }
 
-/** Why the claim may not be deleted although its replacement was decided: a condition that held at the time of the decision has changed. */
+/**
+ * Why the old claim must not be deleted after all: a precondition of the replacement held at the time of the decision, but no longer holds.
+ */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   // Check that the new pod can be scheduled on some node. Skip this check while the safekeeper has no pod, because the new pod's spec is
   // then unknown.
@@ -288,8 +290,8 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk, because a replaced or wiped machine has registered under the old node's name. False if the
- * node returned after the decision to replace the volume, because such a return is meant to cancel the decision.
+ * Whether the node is back without the disk, because a replaced or wiped machine has registered under the old node's name. Always false if
+ * the node returned only after the decision to replace the volume. In that case the operator cancels the replacement.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

@@ -31,8 +31,8 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // The preconditions make the deletion fail if the claim was bound to a volume after the claim was read. The reclaim policy of that
-        // volume has not been set to `Retain`, so Kubernetes could delete the volume together with the claim.
+        // Kubernetes may have bound the claim to a volume since the claim was read. The preconditions make the deletion fail in that case.
+        // Otherwise that volume could be deleted together with the claim, because its reclaim policy has not been set to `Retain`.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }

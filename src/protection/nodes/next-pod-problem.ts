@@ -7,9 +7,9 @@ import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
 /**
- * Removes the findings `PeersUnreachable` from the view, so that they do not make `repair --new-disk` refuse. They are only a warning for
- * the person who runs that command. Such a finding dates from a pod's last start, and its cause may be long gone. Only a restart of that
- * pod could clear the finding, but no pod may restart while a safekeeper is down. So the command would refuse for ever.
+ * Removes the findings `PeersUnreachable` from the view, so that `repair --new-disk` treats them only as a warning. Such a finding dates
+ * from a pod's last start, and its cause may be long gone. Only a restart of that pod could clear the finding, but no pod may restart while
+ * a safekeeper is down. If these findings counted, the command would therefore refuse for ever.
  */
 export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
   const { findings, status } = view;

@@ -69,8 +69,8 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
   const shared = `the new pod could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
   const why = isFirstToBind
-    ? `the new volume may be created on node ${wrong.metadata.name}, where the pod either cannot run, or would share a node or a zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
-    : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore, so that the webhook can steer the pod to a free node' : 'Add a node'}`;
+    ? `the new volume might be created on node ${wrong.metadata.name}. There the pod either could not run, or would share a node or a zone with another safekeeper. Use a StorageClass with WaitForFirstConsumer`
+    : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore, so that the webhook can steer the pod away from the other safekeepers' : 'Add a node'}`;
   return err({ why, finding: reason });
 }
 
@@ -79,8 +79,10 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
  *
  * The constraint is meant to keep the pod off the other safekeepers' nodes, but it counts only existing pods. If another safekeeper has
  * lost its pod, that safekeeper's node looks free. The scheduler may then keep choosing that node, and our webhook refuses the choice each
- * time (claim-guard.ts). The constraint is replaced only once a suitable node is free. Until then Karpenter may have to add a node, and it
- * adds none for a pod whose affinity names nodes.
+ * time (claim-guard.ts).
+ *
+ * The constraint stays until a suitable node is free, because Karpenter may have to add such a node first. Karpenter adds no node for a pod
+ * whose affinity lists node names.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -101,10 +103,7 @@ function nodesWithPeerPods({ view, id }: DiskFacts): string[] {
   return view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? [])));
 }
 
-/**
- * Whether the node with the safekeeper's data is known not to return, because it is deleted or tainted as out of
- * service.
- */
+/** Whether the node with the safekeeper's data is gone for good: the Node is deleted, or tainted as out of service. */
 export function isHomeGivenUp(facts: DiskFacts): boolean {
   const home = homeOf(facts);
   const { state } = stateOf(facts.nodes.find(({ metadata }) => metadata.name === home));
@@ -113,7 +112,7 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 
 /**
  * Whether the old claim may be deleted although no node fits the new pod yet. One of the following must hold:
- * - There is an autoscaler. An autoscaler adds no node as long as the old claim ties the pod to the old node.
+ * - An autoscaler can add a node. The claim has to be deleted first, because no node is added while the claim ties the pod to the old node.
  * - The old node is known to be gone, so its disk will not return.
  *
  * Always false if the spec accepts `MajorityOnOneNode`, because the user then prefers sharing an existing node to waiting for a new one.
@@ -137,8 +136,8 @@ function namesItsNode({ spec }: Pod): boolean {
 
 /**
  * Chooses a topology spread constraint, instead of a node affinity, to keep the new pod off the other safekeepers' nodes. The reason is
- * that Karpenter adds no node for a pod whose affinity names nodes. The affinity is still used if the constraint would exclude different
- * nodes. For example, the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
+ * that Karpenter adds no node for a pod whose affinity lists node names. Falls back to the affinity if the constraint would not exclude the
+ * same nodes. For example, the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const taken = nodesWithPeerPods(facts);

@@ -15,7 +15,7 @@ import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
 import { whyCommandDoubts, withoutUnreachedPeers } from './next-pod-problem.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
-// Chooses the advice for a person whose safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
+// Chooses what to advise when a safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
 
 /**
  * What is known about one safekeeper whose node is down. A field is undefined if the operator lacks the permission to read it. The operator
@@ -40,8 +40,8 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds to each outage what a person should do about it. Giving up a disk is advised for only one safekeeper at a time, because the disk of
- * another safekeeper may still return, and may contain the missing commits.
+ * Adds advice to each outage. The advice to give up a disk goes to only one safekeeper at a time. Another safekeeper's disk may still
+ * return, with commits that the running safekeepers lack.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -49,8 +49,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // If several disks could be given up, advise giving up only one: the first disk whose pod would be created again after its deletion. Not
-  // every pod would be, because an `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
+  // If several disks could be given up, advise giving up only one. Choose the first safekeeper whose pod would be created again after a
+  // deletion. An `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -78,11 +78,11 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(withoutUnreachedPeers(view), facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Advise waiting if this safekeeper's node may only be rebooting. If giving up this disk could lose commits, also wait for any other
-  // safekeeper's node that may be rebooting, because the disk on that node may have those commits too.
+  // Advise waiting if this safekeeper's node may just be rebooting. If giving up this disk could lose commits, also wait for other
+  // safekeepers' nodes that may be rebooting, because their disks may have those commits too.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
-    const heldBy = `the node of safekeeper ${awaited} may only be rebooting, so it gets ${REBOOT_MS / 60_000} minutes to come back`;
+    const heldBy = `the node of safekeeper ${awaited} may just be rebooting, so that node gets ${REBOOT_MS / 60_000} minutes to come back`;
     return { remedy: 'BringBack', heldBy: facts.outage.heldBy ?? heldBy };
   }
   const isPlaceUnchecked = facts.surroundings === undefined || facts.disk === undefined || undefined;
@@ -147,8 +147,8 @@ function holdsBackPod(view: Evidence, id: number): boolean {
 }
 
 /**
- * Whether a running safekeeper has sealed or bad replicas. If another safekeeper is down at the same time, the two wait for each other. The
- * replicas are repaired only when all other safekeepers are up. But the safekeeper that is down gets a new volume only after that repair.
+ * Whether a running safekeeper has sealed or bad replicas. If another safekeeper is down at the same time, that is a deadlock. The repair
+ * of the replicas waits until all other safekeepers are up, and the safekeeper that is down gets a new volume only after that repair.
  */
 function awaitsRepair(view: Evidence, pod: Pod): boolean {
   const hasSeals = restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0;

@@ -14,8 +14,7 @@ export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: '
 /** How many timelines are read in one search for signs that a safekeeper still runs. Successive searches cycle through all timelines. */
 export const SAMPLE_SIZE = 16;
 /**
- * Each timeline is read twice, this long apart. If the timeline's `peer_horizon_lsn` has advanced in between, all its members are still
- * acknowledging WAL.
+ * Each timeline is read twice, this long apart. If its `peer_horizon_lsn` has advanced in between, all members are still acknowledging WAL.
  */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
@@ -68,9 +67,9 @@ export async function listenFor(
 }
 
 /**
- * Looks for a sign of life at the safekeeper's old address. Any response counts, unless the response names another safekeeper id. Even a
- * certificate error counts: the request goes to an IP address, so a running safekeeper causes that error if its certificate has only its
- * host name.
+ * Looks for a sign of life at the safekeeper's last known address. Any response counts, unless it names another safekeeper id. Even a
+ * certificate error counts, because a running safekeeper can cause one: the request goes to an IP address, but the certificate may contain
+ * only a host name.
  */
 async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
   using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);

@@ -20,7 +20,7 @@ const REPAIR_BYTES_MAX = 512 * 1024;
 
 /**
  * Updates the *identities*, which say which pod and which claim belong to each safekeeper id. The operator learns these facts from the
- * running safekeepers. An identity is forgotten only when the safekeeper has no pod, and no timeline lacks a replica.
+ * running safekeepers. An identity is kept as long as its safekeeper has a pod, or any timeline lacks a replica.
  */
 export function learnIdentities(
   before: readonly Identity[],
@@ -60,9 +60,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // A stopped safekeeper loses its stored pod name or claim only if a running safekeeper has just taken that name or claim over. If both
-    // safekeepers were already stored with the same pod name or claim, both keep it. `identify` then cannot derive an id from that name or
-    // claim alone.
+    // Forget a stopped safekeeper's pod name or claim only if a running safekeeper has just started to use it. If the status already listed
+    // the same name or claim for both safekeepers, keep it for both. `identify` then cannot derive an id from that name or claim alone.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -78,9 +77,9 @@ export function learnIdentities(
 }
 
 /**
- * Shortens each safekeeper's `acceptedLosses`, the timelines for which a person has accepted a loss of commits, because the API server
- * refuses a status that is too large. Each safekeeper gets an equal share of the space. An entry that does not fit now is passed to
- * `restore` at a later restart of the pod.
+ * Shortens each safekeeper's `acceptedLosses`, because the API server refuses a status that is too large. That list names the timelines for
+ * which a person has accepted a loss of commits. Each safekeeper gets an equal share of the space. An entry that does not fit now is passed
+ * to `restore` at a later restart of the pod.
  */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
@@ -98,9 +97,9 @@ function bytesOf(value: object): number {
 }
 
 /**
- * A person can write a safekeeper's id into an annotation of its pod. The next pod will lack that annotation. So this function copies the
- * pod's name and claim into the safekeeper's entry in the status, where they serve to identify the next pod. Nobody knows what is on the
- * pod's disk, so the safekeeper is assumed to have had timelines.
+ * A person can write a safekeeper's id into an annotation of its pod, but a replacement pod will lack that annotation. So this function
+ * stores the pod's name and claim in the status, to identify the replacement by them. Nobody knows what is on the pod's disk, so the
+ * safekeeper is assumed to have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;

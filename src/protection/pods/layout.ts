@@ -160,7 +160,7 @@ export function isPersistent(layout: Result<Layout, LayoutProblem>): boolean {
   return layout.ok && layout.value.volume?.emptyDir === undefined && layout.value.volume?.ephemeral === undefined;
 }
 
-/** The init container that runs `restore`, whether the operator has added it to the pod, or a person has written it into the pod's spec. */
+/** The init container that runs `restore`. It may have been added by the operator or by a person. */
 export function findRestore({ spec }: Pod): Container | undefined {
   return spec.initContainers?.find(
     (container) => /(^|\s)restore\s/.test(commandOf(container)) && hasFlag(container, '--data-dir'),
@@ -198,7 +198,7 @@ export function mountsLedger(pod: Pod): boolean {
   return PAGES.every((page) => mounted.includes(configMapName(page)));
 }
 
-/** Whether the pod has pulled this image, or another version of it. */
+/** Whether the pod's `restore` container has started with any version of this image, which proves that the image could be pulled. */
 export function hasPulled(pod: Pod, image: string): boolean {
   const { running, terminated } = restoreState(pod) ?? {};
   return (running ?? terminated) !== undefined && repositoryOf(findRestore(pod)?.image ?? '') === repositoryOf(image);

@@ -19,9 +19,11 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ledger's ConfigMaps, as sources of a projected volume. The ConfigMaps are optional, because a small cluster has only the first of
- * them, and a pod must never wait for the operator to create a ConfigMap. The volume lists the roster after these sources, because the
- * later source wins if two sources have the same key. In the opposite order, anybody who can write a ConfigMap could replace the roster.
+ * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the first ConfigMap, and a
+ * pod must never wait for the operator to create one.
+ *
+ * The same volume also contains the roster, which must be listed after these sources. If two sources have the same key, the later one wins.
+ * So if the roster came first, anybody who can write a ConfigMap could replace it.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -114,9 +116,9 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * Chooses the user that `restore` runs as, so that the safekeeper can write the restored files. Normally the pod's spec or the kubelet
- * names the safekeeper's user. If neither does, `restore` starts as root, and switches to the owner of the volume's files. If the security
- * context forbids root or drops capabilities, `restore` runs as the user of Neon's image.
+ * Chooses the user that `restore` runs as, so that the safekeeper can write to the restored files. Normally the safekeeper's user is known
+ * from the pod's spec or from the kubelet. If it is unknown, `restore` starts as root, and switches to the owner of the volume's files.
+ * That is impossible if the security context forbids root or drops capabilities; `restore` then runs as the user of Neon's image.
  */
 function securityContextOf(
   { spec }: Pod,

@@ -24,8 +24,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // The timelines may have members that the operator has never seen, if the operator was installed after a safekeeper was lost. There are
-  // two signs of that: a timeline names such a member, or fewer than three safekeepers are known to have had timelines.
+  // If the operator was installed after a safekeeper was lost, the timelines may have a member that the operator has never seen. There are
+  // two signs of that: a timeline lists an unknown member, or fewer than three safekeepers are known to have had timelines.
   const hasSeenMembers = !namesUnseenMember(view);
   const hasAllHolders = hasSeenMembers && holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods
@@ -86,8 +86,8 @@ function namesUnseenMember({ identities, spec, status }: ClusterView): boolean {
 
 /**
  * The roster for a pod that replaces `pod` while no operator runs. The operator stores this roster in advance in the
- * MutatingAdmissionPolicy, so it may contain only facts that stay true. It therefore names peers by DNS, and lists no timelines; `restore`
- * reads those from the ledger instead.
+ * MutatingAdmissionPolicy, so the roster must contain only facts that stay true. It therefore gives the peers' DNS names, and lists no
+ * timelines. `restore` reads the timelines from the ledger instead.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {

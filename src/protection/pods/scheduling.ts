@@ -4,8 +4,8 @@ import type { AsJson } from '../../base/json.ts';
 import { type Node, stateOf } from './nodes.ts';
 import { type Container, hasEnded, type Pod } from './pod.ts';
 
-// Imitates the filters of Kubernetes' scheduler that usually matter for a safekeeper's pod. A pod that passes these filters may still not
-// be scheduled, because this file ignores host ports, affinity to other pods, preemption and other schedulers.
+// Imitates the filters of Kubernetes' scheduler that usually matter for a safekeeper's pod. A pod that passes these filters may still be
+// unschedulable, because this file ignores host ports, affinity to other pods, preemption and other schedulers.
 
 export type NodeSelector = AsJson<V1NodeSelector>;
 

@@ -57,7 +57,7 @@ export function isFitNextPod(pod: Pod, disk: NewDisk): boolean {
 
 /**
  * The names of the claims that are being replaced by empty ones. A claim stays in this list until a suitable new pod is scheduled. A pod
- * that uses such a claim must not be created without the webhook, which adds `restore` and the nodes to avoid.
+ * that uses such a claim must go through the webhook, which adds `restore` and keeps the pod off the other safekeepers' nodes.
  */
 export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   const isSettled = (disk: NewDisk) =>

@@ -203,12 +203,12 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether `restore` may be told to look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template
+ * Whether it is safe to have `restore` look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template
  * describes.
  *
- * An old revision of `restore` does not check that the WAL in remote storage continues the pageserver's WAL. The pageserver would then read
- * unchecked WAL before the operator could intervene. So both `next` and `pod` must be known to have a recent `restore`. `pod` matters
- * because a StatefulSet may create a pod again from the old template.
+ * An old revision of `restore` does not check whether the WAL in remote storage is a continuation of the pageserver's WAL. The pageserver
+ * would then read unchecked WAL before the operator could intervene. So both `next` and `pod` must be known to have a recent `restore`.
+ * `pod` matters because a StatefulSet may create a pod again from the old template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

@@ -22,8 +22,8 @@ export function workloadType(kind: string): ResourceType<Workload> {
 }
 
 /**
- * Whether another pod is created only when `pod` is ready. `slot` names the other pod, as in `pod/sk-2`. True if both pods are in the same
- * `OrderedReady` StatefulSet, and the other pod has the higher ordinal.
+ * Whether the pod that `slot` names, as in `pod/sk-2`, cannot be created until `pod` is ready. True if both pods are in the same
+ * `OrderedReady` StatefulSet, and `pod` has the lower ordinal.
  */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
@@ -31,7 +31,10 @@ export function comesAfter(slot: string | undefined, pod: Pod, workload: Workloa
   return set === workload.metadata.name && Number(ordinal) > ordinalOf(pod);
 }
 
-/** Whether an `OrderedReady` StatefulSet lacks a pod with a higher ordinal than `pod`, and so creates that pod only when `pod` is ready. */
+/**
+ * Whether a pod with a higher ordinal than `pod` is missing from an `OrderedReady` StatefulSet. The StatefulSet does not create the missing
+ * pod until `pod` is ready.
+ */
 export function holdsBackAnother(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
   const { replicas = 1, ordinals } = workload.spec;

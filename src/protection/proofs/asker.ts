@@ -3,8 +3,8 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { getIfPossible } from '../api-calls.ts';
 import type { Admission } from './dry-run.ts';
 
-// A dry run comes from the operator, but the real pod comes from its workload's controller, and an admission policy may
-// treat the two differently. This file recognizes refusals that may apply only to the operator.
+// The operator sends the dry run of a pod's creation, but a workload's controller creates the real pod. An admission policy may treat these
+// two callers differently. This file recognizes refusals that may apply only to the operator.
 
 export const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
   group: 'admissionregistration.k8s.io',

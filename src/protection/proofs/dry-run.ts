@@ -10,8 +10,8 @@ import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 /** What the API server would do with a request to create a pod, as a dry run has shown. */
 export type Admission =
   /**
-   * The pod would be admitted. `pod` is the pod as the API server has returned it. `pod` is undefined if the dry run itself was refused for
-   * a reason that will not apply to the real pod, such as a full quota that has room again once the old pod is gone.
+   * The pod would be admitted. `pod` is the API server's response. It is undefined if the dry run was refused for a reason that will not
+   * apply to the real pod. For example, a full quota has room again once the old pod is gone.
    */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /**

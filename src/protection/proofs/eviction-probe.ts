@@ -25,8 +25,8 @@ const RETRY_MS = 2_000;
 const FAILURES_MIN = 2;
 
 /**
- * Tests whether the API server asks our webhook about evictions, by sending dry runs of an eviction. They run in the background, so that a
- * webhook that hangs does not delay the reconcile.
+ * Sends dry runs of an eviction, to test whether the API server calls our webhook for evictions. The dry runs are sent in the background,
+ * so that a webhook that hangs does not delay the reconcile.
  */
 export class EvictionProbe {
   private readonly options: EvictionProbeOptions;

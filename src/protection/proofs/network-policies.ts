@@ -109,9 +109,9 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * A NetworkPolicy that lets the operator and `restore` through, in addition to what the policy `blocking` allows. The new policy selects
- * only pods that `blocking` selects, and is deleted together with `blocking`. Both limits are necessary, because once any policy selects a
- * pod, the pod accepts only the traffic that its policies allow. Without `blocking`, the new policy would shut the computes out.
+ * A NetworkPolicy that lets the operator and `restore` through, in addition to what the policy `blocking` allows. The new policy must never
+ * apply to a pod on its own: the pod would then accept only the operator and `restore`, and shut the computes out. So the new policy
+ * selects only pods that `blocking` selects, and is deleted together with `blocking`.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

@@ -81,12 +81,12 @@ function isWithin(total: number, limit: number): boolean {
   return Math.round(1_000 * (total - limit)) <= 0;
 }
 
-/** Whether the quota that has refused `next` would admit it once `pod` is gone. False for any other refusal. */
+/** Whether the new pod `next`, which a quota has refused, would fit once `pod` is gone. False if `refusal` is not from a quota. */
 export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   const [, ...lists] = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   const [requested, used, limited] = lists.map(parseAmounts);
   if (requested === undefined || used === undefined || limited === undefined) return false;
-  // If the new pod has another priority class, do not assume that the old pod's end makes room for it: the quota may count only pods of one
+  // If the new pod has another priority class, do not assume that removing the old pod makes room: the quota may count only pods of one
   // class.
   const { priorityClassName = pod.spec.priorityClassName } = next.spec;
   if (priorityClassName !== pod.spec.priorityClassName) return false;

@@ -7,8 +7,8 @@ import { NO_POLICIES } from './asker.ts';
 import type { Rehearsal } from './rehearsals.ts';
 
 /**
- * Tracks since when the API server has been refusing the dry runs of new pods, and with which message. Undefined if the dry runs are not
- * refused.
+ * If the API server is refusing the dry runs of new pods, returns its error message and the time at which the refusals began. Otherwise
+ * returns undefined.
  */
 export function followRefusal(
   before: RefusedDryRun | undefined,
@@ -46,8 +46,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The message with which the dry run was refused, without the pod's name. Only refusals that might not apply to real pods are returned. So
- * the result is undefined if the cause is an unreachable webhook or a full quota, and also if the dry run was not refused.
+ * The error message of a refused dry run, without the pod's name. Undefined if the dry run was not refused. Also undefined if the cause is
+ * an unreachable webhook or a full quota, because those causes affect real pods too.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

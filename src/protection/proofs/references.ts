@@ -22,8 +22,8 @@ export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod:
 }
 
 /**
- * The first ConfigMap, Secret or key that the kubelet would need to start the pod, but that does not exist. Deleting such an object does
- * not affect a running pod, so nobody would notice until the next start fails.
+ * The first missing ConfigMap, Secret or key that the kubelet needs to start the pod. Deleting such an object does not affect a running
+ * pod, so nobody would notice until the next start fails.
  */
 export async function readReferences(
   client: Pick<KubeClient, 'get'>,

@@ -15,8 +15,7 @@ export async function readRefusedCreation(
 ): Promise<string | undefined> {
   try {
     const { items } = await client.list(EVENTS, { namespace, fieldSelector: 'reason=FailedCreate' }, undefined, signal);
-    // Compare the names without the ReplicaSet's hash, because a Deployment may create the next pod through another
-    // ReplicaSet.
+    // Compare the names without the ReplicaSet's hash, because a Deployment may create the replacement pod through another ReplicaSet.
     const isOwner = ({ kind, name }: { readonly kind: string; readonly name: string }) =>
       kind === 'ReplicaSet' ? withoutSuffix(name) === withoutSuffix(withoutSuffix(pod)) : name === withoutSuffix(pod);
     return items.findLast(

@@ -38,8 +38,8 @@ export interface RehearsalsOptions extends AskerOptions, WakeUps {
 
 interface Entry {
   /**
-   * Everything in the pod's spec and the operator's settings that the dry run's result depends on, as one string. If it changes, the dry
-   * run is repeated.
+   * The inputs of the dry run as one string: the relevant parts of the pod's spec and of the operator's settings. If the string changes,
+   * the dry run is repeated.
    */
   readonly input: string;
   rehearsal: Rehearsal;
@@ -113,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The existing pods that the new pod `next` could replace. A replaced pod frees its share of a ResourceQuota for `next`. Empty while a
- * safekeeper's pod is missing, because `next` must then fit into the quota in addition to all existing pods.
+ * The existing pods that the new pod `next` could replace. Deleting one of them makes room for `next` in a ResourceQuota. The result is
+ * empty while a safekeeper's pod is missing, because `next` must then fit into the quota in addition to all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
@@ -136,8 +136,8 @@ function resultsOf(entries: readonly Entry[]): string {
 }
 
 /**
- * Repeats dry runs of the next pods in the background, so that a webhook that hangs does not delay updates of the
- * PodDisruptionBudget.
+ * Regularly tests in dry runs whether replacement pods could be created. The dry runs are sent in the background, so that a hanging webhook
+ * does not delay updates of the PodDisruptionBudget.
  */
 export class Rehearsals {
   private readonly options: RehearsalsOptions;

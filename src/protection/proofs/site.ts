@@ -27,8 +27,8 @@ export interface Site {
   /** The other safekeeper pods of this SafekeeperCluster, and all other pods on this pod's node. */
   readonly neighbours: readonly Pod[];
   /**
-   * Pods that the scheduler has not placed on a node yet. During this pod's restart, one of them could be scheduled on its node, and leave
-   * no room for the new pod.
+   * Pods that the scheduler has not placed on a node yet. While the safekeeper's pod is being replaced, one of them could take its place on
+   * the node, and leave no room for the replacement.
    */
   readonly unscheduled: readonly Pod[];
   readonly missingReference: string | undefined;

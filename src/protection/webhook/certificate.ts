@@ -17,8 +17,8 @@ const RENEW_BEFORE_MS = 365 * DAY_MS;
 
 /**
  * Returns the webhook's certificate. All operator pods share it through a Secret that has the same name as the webhook's Service. If that
- * Secret is empty, the operator issues a certificate. The operator renews only its own certificates, not those of an issuer such as
- * cert-manager.
+ * Secret is empty, the operator issues a certificate. The operator renews only certificates that it has issued itself, and not, for
+ * example, those from cert-manager.
  */
 export async function ensureCertificate(
   client: Pick<KubeClient, 'get' | 'replace'>,

@@ -17,7 +17,7 @@ export const NODE_IS_TAKEN =
   'the chosen node has the volume of another safekeeper, so this safekeeper waits for a node of its own';
 
 /**
- * A CEL condition that matches an update which assigns the claim to one of `avoidNodes`. The webhook refuses every such update. While no
+ * A CEL condition that is true if an update assigns the claim to one of `avoidNodes`. The webhook refuses every such update. While no
  * operator runs, `failurePolicy: Fail` makes the API server refuse the update instead, which has the same effect. Other updates of claims
  * are not sent to the webhook. A claim that is already assigned to one of those nodes can still be changed, for example to remove its
  * finalizer.

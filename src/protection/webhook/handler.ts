@@ -32,10 +32,9 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator pod that
- * is not the leader. The only difference in such a pod is that a new pod's roster gets its WAL positions from the cluster's status, and
- * those positions may be older than the ones in the leader's memory. If a review fails, the cluster's `failurePolicy` decides whether the
- * new pod is created.
+ * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator that is
+ * not the leader. Such an operator differs in one way: it takes the WAL positions for a new pod's roster from the cluster's status, whereas
+ * the leader may have newer positions in memory. If a review fails, the cluster's `failurePolicy` decides whether the new pod is created.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);
@@ -52,8 +51,8 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
 }
 
 /**
- * The most reviews that run at once. This limits memory, because a parsed pod takes many times the size of its JSON.
- * Further requests wait with their bodies unread.
+ * How many reviews may run at once. The limit saves memory, because a parsed pod takes many times the size of its JSON. Further requests
+ * wait with their bodies unread.
  */
 const REVIEWS_AT_ONCE = 8;
 const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);

@@ -21,8 +21,8 @@ export async function readNamespaceOwner(client: Pick<KubeClient, 'get'>, name: 
 }
 
 /**
- * An owner reference to the MutatingWebhookConfiguration. Undefined if that object does not exist, or if the operator may not read it. The
- * manifests that `check` prints grant that permission.
+ * An owner reference to the MutatingWebhookConfiguration. Undefined if that object does not exist, or if the operator lacks the permission
+ * to read it. `check` prints manifests that grant this permission.
  */
 export async function readConfigurationOwner(
   client: Pick<KubeClient, 'get'>,

@@ -192,8 +192,8 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
 }
 
 /**
- * The webhook entry that keeps a new volume off other safekeepers' nodes. It has the same URL path as the entry that injects `restore`.
- * After a downgrade, the older operator recognizes the cluster by that path, and so can remove this entry.
+ * The webhook entry that keeps a new volume off other safekeepers' nodes. It has the same URL path as the entry that injects `restore`. An
+ * older release of the operator finds a cluster's entries by that path, and so can still remove this entry after a downgrade.
  */
 function claimEntry(endpoint: WebhookEndpoint, cluster: ClusterName, guarded: GuardedClaim) {
   return {

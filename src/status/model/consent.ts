@@ -5,7 +5,7 @@ import { nameSafekeepers } from './words.ts';
 // What a person has to allow before a rescue, in the same words for the status and for `rescue`.
 
 export const NO_QUARANTINE =
-  'No restore container can move the outdated replicas to quarantine. Give the pods the restore container, or allow the deletion of those replicas.';
+  'The outdated replicas cannot be moved to quarantine without the restore container. Give the pods that container, or allow the deletion of those replicas.';
 
 export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly number[]): string {
   const isCorrupt = (id: number) =>

@@ -119,7 +119,7 @@ function howItGoesOn(entry: RescueEntry) {
     waitsFor !== undefined &&
       'this timeline goes on only if its ancestor regains the WAL up to the branch point; otherwise this timeline is retired',
     lacksPreviousRecord === true &&
-      'if the rescue finds no more WAL, it writes an empty WAL record, which Postgres needs to start; a compute from before the loss then cannot continue',
+      'if the rescue finds no more WAL, it writes an empty WAL record so that Postgres can start; after that, a compute from before the loss cannot continue',
   ];
 }
 
@@ -130,13 +130,13 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
   const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has that WAL`;
   const remoteEndLsn = endOfRemoteCommits(entry);
   const texts = [
-    walLostBytes > 0 && `the committed WAL whose size is shown with the timeline's LSN${unless}`,
+    walLostBytes > 0 && `some committed WAL (the amount is shown next to the timeline's LSN)${unless}`,
     remoteEndLsn !== undefined &&
       `the commits from ${entry.lsn} to ${formatLsn(remoteEndLsn)} that only remote storage has, if the rescue cannot prove that they continue the pageserver's WAL`,
     lostBranches !== undefined && 'the listed branches, which begin in lost WAL',
     foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
     hasForgotten(entry) &&
-      `perhaps up to 10 minutes of commits, which the pageserver had only in memory when it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
+      `perhaps up to 10 minutes of commits, which were only in memory when the pageserver restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
   ];
   return texts.some((text) => text !== false) ? texts : ['no commit that the operator or the pageserver has seen'];
 }
@@ -185,14 +185,14 @@ function whatIsUnknown(entry: RescueEntry) {
       'whether remote storage has later commits: the rescue does not read that storage, because WAL of another history may be there; to keep the remote WAL files, copy them before new WAL overwrites them',
     readsRemoteWal(entry) &&
       parseLsn(entry.committedLsn) === INVALID_LSN &&
-      "whether remote storage has later commits that the rescue cannot use, because the operator knows nothing of this timeline's past; to keep the remote WAL files, copy them before new WAL overwrites them",
+      "whether remote storage has later commits: the rescue cannot use them, because the operator knows nothing of this timeline's past; to keep the remote WAL files, copy them before new WAL overwrites them",
     hasRemoteWalAfterSource(entry) &&
       'whether the WAL in remote storage continues the WAL of the remaining replica: if not, the commits that only remote storage has are lost',
     whatQuarantineMayHave(entry),
     entry.isUnproven === true &&
       "whether the remaining replica has the pageserver's history: their terms and LSNs are consistent, but no commit could be compared",
     mayBeJoined(entry) &&
-      'whether the pageserver has mixed two histories, by reading first the lost commits and then the WAL of the compute that overwrote them: the database would then be corrupt; to check, see docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver',
+      'whether the pageserver has mixed two histories, which would make the database corrupt: the pageserver may have read both the lost commits and the WAL that replaced them; to check, see docs/runbooks/lost-timelines.md#two-histories-in-one-pageserver',
     entry.refusesUnseenCompute === true &&
       'whether a compute has started on the outdated replicas without the operator noticing: such a compute cannot continue, and its commits are lost',
     absent.length > 0 && `what WAL ${nameSafekeepers(absent)} may have`,
@@ -215,14 +215,14 @@ function whatQuarantineMayHave({
   if (restarts.length === 0)
     return (
       walLostBytes > 0 &&
-      'whether some of the lost WAL is in replicas that an earlier run of restore has moved to quarantine/ on the safekeepers: the rescue leaves those replicas unused'
+      'whether old replicas in quarantine/ on the safekeepers have some of the lost WAL: the rescue leaves those replicas unused'
     );
   const except =
     foreignTerm === undefined
       ? ''
       : `, except replicas that end in term ${foreignTerm}; those stay in quarantine, because their WAL may come from the compute that has started on outdated replicas`;
   if (walLostBytes > 0)
-    return `how much of the lost WAL is in old replicas in quarantine/: when the rescue restarts the pods, it uses those replicas${except}`;
+    return `how much of the lost WAL is in old replicas in quarantine/: the rescue restarts the pods and uses those replicas${except}`;
   return (
     parseLsn(committedLsn) === INVALID_LSN &&
     'whether old replicas in quarantine/ have later commits: the rescue leaves those replicas unused, because the operator knows no commit to compare them with'
@@ -237,14 +237,14 @@ function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTer
     // Copying the survivor raises a fence, which makes that compute hold an election with whichever replicas are left.
     foreignTerm !== undefined &&
       survivor !== undefined &&
-      'stop that compute before the rescue, although other computes should keep running; you can recognize it by its start time, which is after the loss',
+      'stop that compute before the rescue (it is the one that started after the loss); leave other computes running',
     restarts.length > 0 &&
       `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart (together if no timeline can commit, otherwise one at a time)'}; bad replicas go to quarantine/`,
     restarts.length > 0 &&
       absent.length > 0 &&
-      `during each restart, commits also pause on other timelines that are already without ${nameSafekeepers(absent)}`,
+      `during each restart, commits also pause on other timelines, if those already run without ${nameSafekeepers(absent)}`,
     deletes.length > 0 &&
-      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL; if a compute starts on those replicas before they are deleted, its commits are lost`,
+      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted after the pageserver has uploaded their WAL; if a compute starts on those replicas in the meantime, its commits are lost`,
     pageserverLsn !== undefined &&
       "to force an upload, the tenant's checkpoint_timeout is changed temporarily; if necessary, the tenant is attached to its pageserver again",
   ];

@@ -41,7 +41,7 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   const outlooks = outages.flatMap((outage) => outlookOf(outage) ?? []);
   if (starting.length > 0) {
     const gets = starting.length === 1 ? 'gets a new pod' : 'get new pods';
-    outlooks.push(`${nameAll('Safekeeper', starting)} ${gets}, which may take two minutes to start`);
+    outlooks.push(`${nameAll('Safekeeper', starting)} ${gets}. A pod may take two minutes to start`);
   }
   if (outlooks.length === 0) return work;
   const lead = work.style === 'dim' ? answer('yellow', 'Waiting') : work;

@@ -35,7 +35,9 @@ export function parseTargets(args: readonly string[]): Targets {
       throw badUsage('names need one type: write TYPE NAME… or TYPE/NAME…');
     const named = rest.map((name) => {
       if (name.includes('/'))
-        throw badUsage(`there is no need for the type in "${name}": write ${first} ${name.replace(/^.*\//, '')}`);
+        throw badUsage(
+          `"${name}" must not include a type, because you have already given one: write ${first} ${name.replace(/^.*\//, '')}`,
+        );
       return { kind, name };
     });
     return { kinds: [], named };

@@ -34,7 +34,9 @@ test('a cluster that lists one of three members is not safe, though the one has 
   world.createCluster({ safekeepers: world.addresses.slice(0, 1), inventory: { timelines: 'UnderReplicated' } });
   world.startOperator();
   const all = await world.untilTimelines('asked about', 2, (skt) => reasonsOf(skt).startsWith('SafekeeperNotFound'));
-  expect(all[0]?.status?.message).toMatch(/^Needs you: Safekeeper \d is a member .* Add it to the cluster/);
+  expect(all[0]?.status?.message).toMatch(
+    /^Needs you: Safekeeper \d is listed in .* Add that safekeeper to the cluster/,
+  );
   const cluster = await world.untilCluster('counted', ({ status }) => status?.timelines?.degraded === 2);
   expect(isReady(cluster)).toBe(false);
 });

@@ -66,7 +66,7 @@ test('disks that were all taken back on purpose have another way out than lost o
     '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Keep computes and pageservers running',
   );
   expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain(
-    'Then the annotation force-donor can accept that replica',
+    'Then use the annotation force-donor to accept that replica',
   );
 });
 
@@ -81,7 +81,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
   expect(idle).toContain(
     "To restore the timeline by hand instead, while no compute runs: stop safekeepers 2 and 3, move the timeline's directory away on each",
   );
-  expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
+  expect(idle).toMatch(/force-donor to accept the WAL on safekeeper 1\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
   expect(message('Streaming', CORRUPT)).toContain('a compute is refilling them. Wait, and do not restart that compute');
 });

@@ -246,7 +246,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       void storageController.move(timeline!, JSON.parse(lead.slice(lead.lastIndexOf('{'))).new_sk_set),
   },
   'sends the configuration': {
-    words: /give safekeeper \d+ generation \d+ with the members [\d, ]+ by PUT/,
+    words: /Send PUT .* to safekeeper \d+, with generation \d+ and the members [\d, ]+/,
     applies: hasTimeline,
     perform(_world, { safekeepers, timeline, lead }) {
       const [generation, ...members] = lead.slice(lead.lastIndexOf('generation')).match(/\d+/g)!.map(Number);

@@ -116,7 +116,7 @@ test('what the operator does by itself is under way, and no step', () => {
   const at = '2026-01-01T12:10:00Z';
   const outages = [{ safekeeper: 3, node: 'c', state: 'NotReady', since: at, remedy: 'Wait', newDiskAt: at } as const];
   const scene = withStatus(healthy(1), { protection: { ...NOTHING_YET, outages } });
-  expect(ask('work', scene)).toMatch(/^yellow Waiting: .* The operator replaces its volume/);
+  expect(ask('work', scene)).toMatch(/^yellow Waiting: .* The operator will replace the volume/);
   expect(ask('todo', scene)).toBe('green Nothing:');
 });
 

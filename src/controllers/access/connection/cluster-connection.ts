@@ -138,8 +138,8 @@ export class ClusterConnection implements AsyncDisposable {
   }
 
   /**
-   * Supplies requests with the last known token, without waiting for the API server, which may be down for hours. A request waits for a new
-   * read of the token's Secret only if a server has refused the token.
+   * Gives each request the last known token, without waiting for the API server, which may be down for hours. Only after a token was
+   * refused does a request wait until the token's Secret has been read again.
    */
   private tokenSource(select: (credentials: Credentials) => string | undefined): TokenSource {
     const token = () => (this.applied === undefined ? undefined : select(this.applied.credentials));

@@ -54,8 +54,8 @@ export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();
   /**
    * Host names for which DNS has at least once returned the pod's own address. A name stays in this set while its pod has no address, so
-   * that the next pod's address is used at once. Names are never removed, but the set stays small, because only a few pods have a stable
-   * name.
+   * that the address of a replacement pod is used at once. Names are never removed, but the set stays small, because only a few pods have a
+   * stable name.
    */
   private readonly proven = new Set<string>();
   private readonly askDns: LookupFunction;

@@ -37,8 +37,8 @@ export function connectSafekeeper(address: SafekeeperAddress, http: HttpSender, 
 }
 
 /**
- * The handle of a safekeeper without a pod, on which every request fails. The safekeeper is still a member of its
- * timelines, but its old address may belong to another safekeeper by now.
+ * The handle of a safekeeper that has no pod. Every request through this handle fails. The safekeeper is still a member of its timelines,
+ * but its old address may belong to another safekeeper by now.
  */
 export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingClock): SafekeeperHandle {
   const fail = () => Promise.reject(new Failure('Unreachable', `no pod responds as safekeeper ${id}`));
@@ -74,7 +74,7 @@ export async function readProcess(
 
 /**
  * How long to wait for a response from a replaced safekeeper. The timeout is short, because a replaced safekeeper normally never responds,
- * and each recovery waits for this check before it copies.
+ * and each recovery has to wait for this check before its copy begins.
  */
 const PRESENCE_TIMEOUT_MS = 1_000;
 

@@ -15,7 +15,7 @@ interface Planned {
 /**
  * Tracks the last planned restart of a safekeeper. A restart is planned in two cases:
  * - The pod was evicted, for example by a node drain.
- * - The operator or the command `repair` deleted the pod, and held the lock that lets only one pod stop at a time.
+ * - The operator or the command `repair` deleted the pod while holding the lock that lets only one pod stop at a time.
  */
 export class PlannedRestarts {
   private last: Planned | undefined;

@@ -35,15 +35,15 @@ interface SilentPod extends PodTrouble {
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
   /**
-   * Safekeeper ids that must not be used because more than one address may have them, each with the reason ("Verified
-   * ids" in docs/internals/recovery.md).
+   * Safekeeper ids that must not be used, because two processes may be running with the same id. The value says why ("Verified ids" in
+   * docs/internals/recovery.md).
    */
   readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
   /** Pods that have not reported an id and belong to no known safekeeper, each with the reason. */
   readonly unidentified: readonly SilentPod[];
   /** Whether the safekeeper's id is known for every pod. If not, the size of the cluster is unknown. */
   readonly isComplete: boolean;
-  /** Safekeepers that this search has found at a new address, which is now in use. */
+  /** Safekeepers that this search has found at a new address. The operator uses the new address from now on. */
   readonly moved: ReadonlyArray<Pick<FoundSafekeeper, 'id' | 'url'>>;
 }
 
@@ -76,7 +76,7 @@ interface Shortfall {
 const ASK_CONCURRENCY = 16;
 /** A safekeeper without timelines is forgotten when its pod has been gone for this long. */
 const FORGET_AFTER_MS = 60 * 60_000;
-/** If no new pod has replaced a deleted one after this time, the pod is assumed to have been removed on purpose. */
+/** If a deleted pod has no replacement after this time, the operator assumes that the pod was removed on purpose. */
 const AWAIT_NEXT_POD_MS = 5 * 60_000;
 
 /**
@@ -255,8 +255,8 @@ export class PodDirectory {
   }
 
   /**
-   * Adds the safekeepers whose id a person has stated in a pod annotation. An annotation never overrules the id that a safekeeper reports.
-   * Each scan checks that the safekeeper at the pod's address really has the stated id.
+   * Adds the safekeepers whose id a person has stated in a pod annotation. If a safekeeper itself reports an id, that id wins over the
+   * annotation. Each scan checks that the safekeeper at the pod's address really has the stated id.
    */
   private noteStated(silent: readonly SafekeeperPod[]): void {
     for (const { statedId, url = '', uid } of silent) {

@@ -63,8 +63,8 @@ export class PodWatch {
   }
 
   /**
-   * Notes the pods that a scan has used. Call it after each scan. Returns the safekeepers that, since the previous scan, have got a new pod
-   * or have had their container restarted.
+   * Remembers which pods a scan has read from. Call it after each scan. Returns the safekeepers whose pod was replaced, or whose container
+   * was restarted, since the previous scan.
    */
   finishScan(discovery: Discovery | undefined, pods: readonly SafekeeperPod[]): SafekeeperId[] {
     const before = this.scanned;

@@ -97,7 +97,7 @@ function waitingIdOf({ metadata, status }: Pod): number | undefined {
   return isRunning ? parseRoster(metadata.annotations?.[podMarks.roster] ?? '')?.id : undefined;
 }
 
-/** The message with which the `restore` container explains why it keeps the safekeeper from starting. */
+/** The message in which the `restore` container explains why the safekeeper may not start. */
 function restoreTrouble({ status }: Pod): PodTrouble | undefined {
   for (const { name, state, lastState } of status?.initContainerStatuses ?? []) {
     const { exitCode = 0, message = '' } = state?.terminated ?? lastState?.terminated ?? {};

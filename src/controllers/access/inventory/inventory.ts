@@ -16,7 +16,7 @@ export interface SafekeeperView {
   readonly url: string;
   readonly state:
     | { readonly kind: 'Reachable' }
-    /** `hasTimedOut` means that the request took long to fail, so that further requests would be slow too. */
+    /** `hasTimedOut` means that the request took a long time to fail. Further requests would then be slow too. */
     | {
         readonly kind: 'Unreachable';
         readonly problem: string;
@@ -24,8 +24,8 @@ export interface SafekeeperView {
         readonly isRestoring?: boolean;
       }
     /**
-     * The safekeeper responds with a wrong id, or another address claims its id. Its responses are not used ("Verified
-     * ids" in docs/internals/recovery.md).
+     * The safekeeper responds with a wrong id, or two addresses respond with this id. The operator does not use the safekeeper's responses
+     * ("Verified ids" in docs/internals/recovery.md).
      */
     | ({ readonly kind: 'IdConflict' } & IdConflict)
     | { readonly kind: 'Refused'; readonly problem: string };
@@ -34,18 +34,15 @@ export interface SafekeeperView {
   readonly lastSeenMs: number | undefined;
   /** When the safekeeper's process started, if it has reported that. */
   readonly process?: ProcessStart | undefined;
-  /** Monotonic time in ms since when nothing at all has responded at the safekeeper's address. */
+  /** Monotonic time in ms at which the safekeeper's address stopped giving any response at all. */
   readonly downSinceMs?: number | undefined;
-  /**
-   * Monotonic time in ms at which a scan last found that the safekeeper had become reachable again. The first scan does
-   * not set it.
-   */
+  /** Monotonic time in ms of the latest scan that found the safekeeper back after an outage. The first scan does not set this field. */
   readonly foundAtMs?: number | undefined;
 }
 
 /**
- * The error with which the last scan of the safekeeper timed out, if it did. Reconciles send no requests to such a safekeeper, because
- * those requests would time out too.
+ * The error message, if the last scan of the safekeeper timed out. Reconciles send no requests to such a safekeeper, because those requests
+ * would time out too.
  */
 export function timeoutOf({ views }: Inventory, id: SafekeeperId): string | undefined {
   const state = views.get(id)?.state;
@@ -84,7 +81,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** For each safekeeper id that was reported at another safekeeper's address, that address. */
+  /** Ids that a scan received from another safekeeper's address. Maps each such id to that address. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -167,8 +164,8 @@ async function listTimelines(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
-  // Compare each entry with the one at the same index of the previous list, instead of looking it up. A list keeps its
-  // order until it changes, and a lookup among 100,000 names costs more than parsing the entry.
+  // Compare each entry with the entry at the same index of the previous list. This works because a safekeeper lists an unchanged set of
+  // timelines in the same order. Looking the entry up among 100,000 names would cost more than parsing it.
   const expected = known?.values();
   let isSame = true;
   for await (const batch of client.listTimelines(signal)) {
@@ -201,8 +198,8 @@ export function compareScans(
 }
 
 /**
- * Whether a safekeeper has stopped responding since the scan `before`, and is not the only unreachable one. Timelines may then have lost
- * their majority.
+ * True if a safekeeper has stopped responding since the scan `before`, and at least one other safekeeper is unreachable too. Timelines may
+ * then have lost their majority.
  */
 export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
   const down = [...now.views.values()].filter(({ state }) => state.kind === 'Unreachable');

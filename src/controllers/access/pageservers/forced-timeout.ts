@@ -1,6 +1,7 @@
 // To force a pageserver to upload, a rescue sets the tenant's `checkpoint_timeout` to one second plus one millisecond. No person would
-// choose that value, so the operator can tell that a rescue has set it. The micro- and nanoseconds of this *forced* value encode the
-// tenant's previous setting. So any operator process can put the previous setting back, even if the rescue's SafekeeperTimeline is gone.
+// choose that value, so the operator can tell that a rescue has set it. The rescue also adds some micro- and nanoseconds to this *forced*
+// value, which encode the tenant's previous setting. So any operator process can put the previous setting back, even if the rescue's
+// SafekeeperTimeline is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
 const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;

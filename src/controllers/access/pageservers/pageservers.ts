@@ -39,8 +39,8 @@ export class Pageservers implements Disposable {
       url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
     this.directory = directory;
     this.uploads = new Uploads({ directory, controller, clock });
-    // Check the `checkpoint_timeout` of each tenant that is found, because an earlier operator may have changed it for
-    // a rescue and not put it back.
+    // When a tenant is first read from the pageservers, check its `checkpoint_timeout`. An earlier operator process may have changed that
+    // setting for a rescue, and not put it back.
     this.positions = new Positions({ ...options, directory, closed, onFound: (tenant) => this.uploads.watch(tenant) });
     void this.positions.run();
     void this.uploads.resetLeftSettings(closed);

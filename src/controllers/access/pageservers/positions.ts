@@ -14,7 +14,7 @@ export interface PositionsOptions {
   readonly tenants: () => Iterable<TenantId>;
   /** Called when the pageserver's position in a timeline has changed. */
   readonly onMoved: (key: string, position: Ingested) => void;
-  /** The LSN up to which intact replicas have committed WAL that the pageserver could read. */
+  /** The LSN up to which the pageserver could read: the end of the committed WAL on the intact replicas. */
   readonly offeredLsn?: (key: string) => Lsn | undefined;
   /** Whether the previous operator process reported that a pageserver had stopped reading WAL. */
   readonly wasStuck?: boolean;
@@ -34,7 +34,7 @@ export interface PageserverReading {
 
 interface Known extends PageserverPosition {
   readonly movedAtMs: number;
-  /** Monotonic time since when the pageserver has stayed at this position although the replicas had more WAL for it to read. */
+  /** Since when (monotonic time) the pageserver has been at this position, although the replicas had more WAL for it to read. */
   readonly behindSinceMs: number | undefined;
   /**
    * Whether the pageserver is known to have the same WAL history as the replicas.
@@ -64,15 +64,18 @@ interface Family {
 
 const SWEEP_INTERVAL_MS = 5 * 60_000;
 const SWEEP_RETRY_MS = 30_000;
-/** A read of all tenants (a *sweep*) pauses between tenants, so that it keeps a pageserver busy for at most this share of the time. */
+/**
+ * A *sweep* reads the positions of all tenants. It pauses between tenants, so that a pageserver spends at most this fraction of its time on
+ * the sweep's requests.
+ */
 const SWEEP_SHARE_MAX = 1 / 20;
 const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
 /**
- * A pageserver's response counts as recent for this long. That is longer than a reconcile waits for an unreachable safekeeper, so the
- * response does not expire during that wait.
+ * A pageserver's response counts as recent for this long. A reconcile's wait for an unreachable safekeeper is shorter, so the response does
+ * not expire during that wait.
  */
 const RECENT_MS = 20_000;
 /**
@@ -90,8 +93,8 @@ export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
   /**
-   * The tenants for which a caller has asked to read the pageservers' positions now, ahead of the next periodic read of all tenants. Each
-   * tenant maps to the callbacks that wait for the result, by `tenant/timeline`.
+   * The tenants whose positions a caller needs now, before the next periodic read of all tenants. Each tenant maps to the callbacks that
+   * wait for the result, by `tenant/timeline`.
    */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
@@ -152,9 +155,9 @@ export class Positions {
   }
 
   /**
-   * Returns what the pageservers last reported about the timeline, or undefined if they have not been asked yet. Unless that answer is very
-   * recent, this also asks them again, and calls `onRead` when that request has ended. An answer that was asked for before the monotonic
-   * time `sinceMs` never counts as recent.
+   * Returns what the pageservers last reported about the timeline, or undefined if they have not been asked yet. If there is no very recent
+   * answer, the method also sends a new request, and calls `onRead` when that request has ended. An answer never counts as recent if it was
+   * requested before the monotonic time `sinceMs`.
    */
   read(timeline: TenantTimelineId, onRead?: () => void, sinceMs = -Infinity): PageserverReading | undefined {
     const nowMs = this.options.clock.monotonicMs();
@@ -254,7 +257,7 @@ export class Positions {
       this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
   }
 
-  /** Looks for the tenants that no pageserver had, and reads those that have turned up. */
+  /** Looks again for the tenants that were missing on all pageservers, and reads the positions of those that have turned up. */
   private async lookAgain(): Promise<void> {
     const { directory, tenants, closed } = this.options;
     const before = [...this.missing.keys()];

@@ -9,8 +9,8 @@ export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
    * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept for its `generation`, a number that
-   * Neon increases whenever it assigns the shard to a pageserver. If another pageserver lists the same shard with a lower generation, the
-   * operator can then still tell that this other pageserver's copy is outdated.
+   * Neon increases whenever it assigns the shard to a pageserver. With that number the operator can recognize an outdated copy of the shard
+   * on another pageserver: such a copy has a lower generation.
    */
   readonly isGone: boolean;
   /**
@@ -42,7 +42,7 @@ export class ShardDirectory {
   private readonly options: ShardDirectoryOptions;
   private last: Listing = { tenants: new Map(), problem: undefined };
   private listedAtMs = Number.NEGATIVE_INFINITY;
-  /** Monotonic time since when every listing of the shards has had a problem. Meaningful only while there is a problem. */
+  /** Monotonic time at which the attempts to list the shards began to fail. Meaningful only while there is a problem. */
   private troubleSinceMs = Number.POSITIVE_INFINITY;
   private listing: Promise<void> | undefined;
 

@@ -18,8 +18,8 @@ export interface UploadsOptions {
 }
 
 /**
- * How long a tenant keeps the short `checkpoint_timeout` after a rescue last asked for an upload. This is longer than the default
- * `compaction_period`. A pageserver checks the timeout once in each such period, so the upload begins before the setting is put back.
+ * How long a tenant keeps its shortened `checkpoint_timeout` after a rescue last asked for an upload. A pageserver checks that timeout only
+ * once in each `compaction_period`. This time is longer than the default period, so the upload begins before the setting is put back.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -31,8 +31,8 @@ const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
 
 /**
- * Makes a pageserver upload the WAL that it has in memory, or forget WAL records that change no data. The operator changes nothing else on
- * a pageserver, and does these things only for a rescue.
+ * Makes a pageserver upload the WAL that is only in its memory. Can also make a pageserver forget WAL records that change no data. The
+ * operator does both only for a rescue, and changes nothing else on a pageserver.
  */
 export class Uploads {
   private readonly options: UploadsOptions;
@@ -54,8 +54,8 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver upload within the tenant's `compaction_period`, by setting a short `checkpoint_timeout`. `own` is the tenant's
-   * original value of that setting. The caller must have stored it, so that it can be put back.
+   * Sets a short `checkpoint_timeout`, so that the pageserver uploads within the tenant's `compaction_period`. `own` is the tenant's
+   * original `checkpoint_timeout`. The caller must have stored that value, so that it can be put back.
    */
   async force(tenant: TenantId, own: string, signal: AbortSignal): Promise<void> {
     await this.set(tenant, forcedInPlaceOf(own), signal);
@@ -81,8 +81,8 @@ export class Uploads {
   }
 
   /**
-   * Puts the tenants' own `checkpoint_timeout` back wherever no rescue needs the short one any more. Runs until the
-   * cluster is closed, and never rejects.
+   * Puts a tenant's original `checkpoint_timeout` back once no rescue needs the shortened value. Runs until the cluster is closed, and
+   * never rejects.
    */
   async resetLeftSettings(closed: AbortSignal): Promise<void> {
     const { clock } = this.options;

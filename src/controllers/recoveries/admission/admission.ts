@@ -7,7 +7,7 @@ import { type Running, Turns } from './turns.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
 /**
- * The facts that decide the order of recoveries. Timelines whose commits are blocked until the recovery come first, then those with the
+ * The facts that decide the order of recoveries. First come the timelines that cannot commit until they are recovered, then those with the
  * fewest `presentReplicas`, then those with a connected compute. Ties are decided by the order of arrival.
  */
 export interface Exposure {
@@ -23,8 +23,8 @@ export interface Exposure {
 /** A permit to run one recovery between two safekeepers, under the concurrency limits. Dispose it to let another recovery begin. */
 export interface Slot extends Disposable, Pair {
   /**
-   * Resolves when this recovery may read the replicas one last time (the *final read*), which it does right before the pull. Rejects with
-   * the signal's reason.
+   * Resolves when it is this recovery's turn for the *final read*: the last read of the replicas, right before the pull. Rejects with the
+   * signal's reason.
    */
   takeTurn(signal: AbortSignal): Promise<Turn>;
 }
@@ -67,7 +67,7 @@ interface LookaheadLimits {
 }
 
 /**
- * Lets more recoveries prepare at once than may pull at once, so that one is ready whenever a pull ends. That is needed because the
+ * Some recoveries prepare while others pull, so that the next recovery is ready whenever a pull ends. That is needed because the
  * preparation (checking disks, fencing, reading statuses and comparing WAL) takes longer than a small pull.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
@@ -228,8 +228,8 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // Recoveries that only have to verify their copy count against a separate budget. Reading a large copy back takes seconds, and the next
-    // pull can begin meanwhile.
+    // A recovery that has finished its pull, and is verifying the copy, counts against a separate budget. Reading a large copy back takes
+    // seconds, and the next pull can begin meanwhile.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())
       (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);

@@ -35,8 +35,8 @@ export class CopyRates {
   }
 
   /**
-   * Delays the recipient's next copy by the time that `sizeBytes` take at the allowed rate. If this copy is not made after all, call the
-   * returned function, which takes the delay back.
+   * Delays the recipient's next copy by the time needed to copy `sizeBytes` at the allowed rate. Returns a function that cancels the delay.
+   * Call that function if these bytes are not copied after all.
    */
   count(recipient: SafekeeperId, sizeBytes: number): () => void {
     if (this.bytesPerSecond === undefined) return () => undefined;

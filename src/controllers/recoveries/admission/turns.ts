@@ -45,7 +45,7 @@ export class Turns<Ticket extends Pair> {
 
   /**
    * Resolves when the task that `ticket` describes may start. Dispose the result when the task has ended, so that the next task can start.
-   * Rejects with the signal's reason.
+   * Rejects if `signal` is aborted during the wait.
    */
   async take(ticket: Ticket, signal: AbortSignal): Promise<Running> {
     let admit = (): void => undefined;

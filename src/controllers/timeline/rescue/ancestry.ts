@@ -7,8 +7,8 @@ import type { ReconcileContext } from '../steps.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 
 /**
- * The most ancestors that are checked for one branch. The operator checks a branch's ancestors to find out whether one of them has given up
- * WAL that the branch needs.
+ * The maximum number of ancestors that are checked for one branch. The operator checks a branch's ancestors to find out whether one of them
+ * has given up WAL that the branch needs.
  */
 export const DEPTH_MAX = 1_000;
 
@@ -66,7 +66,7 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 /**
  * Returns two facts that the branches of this timeline need for their own reconciles. `lostBranches` lists the branches that begin in WAL
  * which this timeline's rescue gives up. `lostWith` is set if this timeline itself begins in WAL that an ancestor has given up. Also
- * requests a reconcile of each branch when `lostWith` changes, or when the list becomes final or stops being final.
+ * requests a reconcile of each branch when `lostWith` changes, or when `lostBranches.isFinal` changes.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

@@ -111,7 +111,7 @@ function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): R
     : { kind: 'FormerMemberUnreachable', id: former.id };
 }
 
-/** The obstacle to report if a seal or a replica on a safekeeper blocks the rescue, and only a person can move it away. */
+/** The obstacle to report if a seal or a replica blocks the rescue, and a person has to move that seal or replica away. */
 export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
   // If the safekeeper returns a status for the replica, the replica is not sealed. The pod may still report a seal, but a compute has
@@ -151,8 +151,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // A rescue without a survivor creates new replicas (seeds), and a compute that has won an election may still have WAL to send to them. So
-  // unless the rescue is copying a survivor, advise stopping the compute only if that compute was never elected.
+  // Unless the rescue is copying a survivor, advise stopping the compute only if it was never elected. A rescue without a survivor creates
+  // new replicas (seeds), and an elected compute may still have WAL to send to them.
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =
@@ -181,8 +181,8 @@ export function unreadStorage(
 }
 
 /**
- * Whether `restore` has refused to copy the timeline at the pod's last start, and would refuse again after another restart. The copy needs
- * a fence while a compute is connected, and `fencing: Never` forbids that fence.
+ * Whether `fencing: Never` keeps `restore` from copying the timeline. While a compute is connected, the copy needs a fence. The result is
+ * true if `restore` refused the copy at the pod's last start, and would refuse again after another restart.
  */
 export function isFenceForbidden({ cluster, record, observation }: Observed, id: SafekeeperId): boolean {
   const { failure } = cluster.repairOutlooks.of(id);

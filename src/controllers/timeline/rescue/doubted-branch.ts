@@ -46,9 +46,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch whose ancestor is in no safekeeper's list of timelines, if the pageserver's position in that ancestor is before the
- * branch point. If that position does not advance for `CATCH_UP_MS`, the branch is marked as in doubt. The mark is stored with the branch
- * itself, because the operator stores nothing for an ancestor that no safekeeper has listed.
+ * Handles a branch whose ancestor no safekeeper lists. The branch is marked as in doubt if the pageserver's position in that ancestor is
+ * before the branch point, and does not advance for `CATCH_UP_MS`. The mark is stored with the branch itself, because the operator stores
+ * nothing for an ancestor that no safekeeper has listed.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
@@ -111,7 +111,7 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
 
 const DOUBTS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'branches off WAL that the pageserver has lost. No safekeeper of this cluster has listed the parent timeline.',
+    'branches off WAL that the pageserver has lost. The operator has not seen the parent timeline on any safekeeper of this cluster.',
   Compute:
     "branches off WAL that its parent had lost. The parent's compute has since sent WAL that reaches past the branch point, but the operator could not verify that this WAL is the same as the lost WAL.",
   Shards:

@@ -22,7 +22,7 @@ import { byteReaderOf } from '../pageserver-commits.ts';
 import type { Observed } from '../steps.ts';
 import { compareRemoteWal } from './remote-commit.ts';
 
-// The requests that a rescue sends to safekeepers and the storage controller, for facts that the replicas' statuses do not show.
+// A rescue needs some facts that the replicas' statuses do not show. This file requests them from safekeepers and the storage controller.
 
 /** To find the end of the WAL in remote storage, the search first skips this many segments at a time. */
 const STRIDE = 64n;
@@ -47,8 +47,8 @@ interface Tombstones {
 }
 
 /**
- * For each safekeeper, whether its tombstones last until it is restarted (see `findLastingTombstones`). The answer is cached, so that the
- * rescues of all timelines share one request.
+ * For each safekeeper, whether it keeps its tombstones until its next restart (see `findLastingTombstones`). The answer is cached, so that
+ * the rescues of all timelines share one request.
  */
 const tombstones = new WeakMap<object, Tombstones>();
 
@@ -206,8 +206,9 @@ async function withoutUnproven(
 }
 
 /**
- * The number of the first segment after `end` that has a gap in its WAL, at which a pageserver would stop; infinite if there is none. Such
- * a segment exists if a rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that LSN.
+ * Finds the first gap in the WAL after `end`, and returns its segment number; infinite if there is no gap. A pageserver would stop at a
+ * gap. A segment has a gap if a rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that
+ * LSN.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
@@ -216,9 +217,9 @@ function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint):
 }
 
 /**
- * Whether the pageserver has stopped because the WAL from remote storage ends in the middle of its next record
- * (`RescueInput.isNextRecordCut`). False while the pageserver advances, and if the relay (the temporary replica that serves that WAL) does
- * not return the record's header.
+ * Whether the pageserver has stopped at an incomplete record, because the WAL from remote storage ends in the middle of that record
+ * (`RescueInput.isNextRecordCut`). False while the pageserver advances. Also false if the relay (the temporary replica that serves that
+ * WAL) does not return the record's header.
  */
 export async function findCutRecord(
   { observation, cluster, timeline, rescue }: Observed,

@@ -143,8 +143,8 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 }
 
 /**
- * Whether the timeline was idle just before its replicas were lost. The operator determines that when it notices the loss. Once the stored
- * plan says that the timeline was idle, the result stays true, unless WAL turns up after that plan's `committedLsn`.
+ * Whether the timeline was idle just before its replicas were lost. The operator determines that when it notices the loss. If the stored
+ * plan says that the timeline was idle, the result stays true unless WAL is found beyond that plan's `committedLsn`.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,

@@ -18,8 +18,8 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // Give no advice here if the rescue has refused to go on, and the status of that refusal already has the command that creates a branch.
-  // Give none either if the timeline has its quorum back, because the timeline then needs no new branch.
+  // Give no advice here if the rescue has refused to go on and `status.rescue.command` already shows how to create a branch. Give none
+  // either if the timeline has its quorum back, because the timeline then needs no new branch.
   const { refusal, command } = rescuing?.entry ?? {};
   const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
   const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');

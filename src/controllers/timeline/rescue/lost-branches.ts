@@ -57,8 +57,8 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 
 /**
  * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories as lost, so it
- * does not show which branches are really lost. The baseline in the status is checked as well as the one in memory (`before`). After a
- * conflict has ended in memory, the status still has the plan from the conflict until the operator's next status write succeeds.
+ * does not show which branches are really lost. Two baselines are checked: the one in memory (`before`) and the one in the status. When a
+ * conflict ends, the status keeps the old baseline and plan until the next status write succeeds.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
@@ -101,10 +101,12 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * Stores the timeline's highest branch point in the baseline, as `owedLsn`, if that branch point is after the pageserver's position and
- * some member reports no replica. A branch point proves that the WAL once reached that far. The members that are still up may lack that
- * WAL, and could elect a compute that writes other WAL past the branch point. Without `owedLsn`, the loss of the original WAL would then go
- * unnoticed. Nothing is stored during a rescue, because the rescue's plan lists the branches.
+ * If a member reports no replica, stores the timeline's highest branch point in the baseline as `owedLsn`. Only branch points beyond the
+ * pageserver's position count.
+ *
+ * A branch point proves that the WAL once reached that far. The remaining members may lack that WAL, and could elect a compute that writes
+ * different WAL in its place. Without `owedLsn`, the loss of the original WAL would then go unnoticed. Nothing is stored during a rescue,
+ * because the rescue's plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -193,8 +195,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // A copy that a person has allowed with `force-donor` is planned again in every reconcile until the pod restarts. Return an LSN only the
-  // first time, so that the loss is stored once.
+  // If a person has allowed a copy with `force-donor`, every reconcile plans that copy again until the recipient's pod restarts. Return an
+  // LSN only the first time, so that the loss is stored once.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -221,9 +223,9 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // Say that the histories diverge at 0/300, and the pageserver was at 0/400 when the rescue was planned. If the pageserver is still
-    // there, and the new history has no higher term than the replaced one, assume that the pageserver has read none of the new history. The
-    // pageserver then still has the original WAL up to 0/400. Only the WAL after 0/400 is gone, so return 0/400 and not 0/300.
+    // Example: the histories diverge at 0/300, and the pageserver was at 0/400 when the rescue was planned. If the pageserver is still at
+    // 0/400, and the new history's term is no higher than the old history's, assume that the pageserver has read none of the new history.
+    // The pageserver then still has the original WAL up to 0/400. Only the WAL after 0/400 is gone, so return 0/400 and not 0/300.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -235,8 +237,8 @@ function cutByNeon(
     );
   if (lostBranches === undefined) return undefined;
   // The stored plan lists lost branches, and no rescue has begun. If a new compute was elected, return the LSN at which its first term
-  // begins, even if its WAL agrees with the baseline. A lost branch may begin after the baseline's end, where the baseline cannot show that
-  // the compute has replaced WAL.
+  // begins, even if its WAL agrees with the baseline. The compute may have replaced WAL beyond the baseline's end, and a lost branch may
+  // begin there.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -248,9 +250,9 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds the branches that the timeline's last rescue has lost or put in doubt to the timeline's `BranchFacts`. If the timeline is itself a
- * lost branch, its own id is added instead. The entry in the ancestor's `BranchFacts` would not be enough, because Neon can detach a branch
- * from its ancestor.
+ * Records in the timeline's `BranchFacts` which branches are lost or in doubt after its last rescue. If the timeline is itself a lost
+ * branch, its own id is recorded instead. Its ancestor's `BranchFacts` are not enough for that, because Neon can detach a branch from its
+ * ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -301,8 +303,8 @@ function withListedBranches(observed: Observed, facts: BranchFacts, planned: rea
   const { cutLsn } = facts;
   if (cutLsn === undefined || cluster.pageservers === undefined) return facts;
   const { positions } = cluster.pageservers;
-  // Ask the pageserver for its list of branches at once. A branch that is created from the new WAL before the list arrives is intact, but
-  // would be put in doubt too.
+  // Ask the pageserver for its list of branches at once. The later the list is read, the more branches may have been created from the new
+  // WAL. Those branches are intact, but would be marked as in doubt too.
   const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'), record.cutAtMs);
   const isListed =
     reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;

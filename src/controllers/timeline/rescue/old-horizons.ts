@@ -42,10 +42,10 @@ export async function voidOldHorizons(
 }
 
 /**
- * Whether the rescue is still copying its survivor, or has ended and no compute has committed since. During that time, a `peer_horizon_lsn`
- * past the end of the WAL is taken to come from the history that was given up. After new commits, such a value may instead show that WAL
- * was lost again. `voidOldHorizons` then marks the value as invalid only if some replica still has WAL of the old history up to that
- * `peer_horizon_lsn`.
+ * True while the rescue copies its survivor, and from the rescue's end until a compute's first commit. In both periods, a
+ * `peer_horizon_lsn` past the end of the WAL is taken to come from the history that was given up. After new commits, such a value may
+ * instead show that WAL was lost again. `voidOldHorizons` then marks the value as invalid only if some replica still has WAL of the old
+ * history up to that `peer_horizon_lsn`.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   if (rescue?.phase !== 'Done' || baseline === undefined) return rescue?.phase === 'Copying';

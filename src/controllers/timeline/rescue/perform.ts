@@ -95,8 +95,8 @@ async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind:
 }
 
 /**
- * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. That takes two calls. The first call changes nothing, and
- * only returns the rescue with the setting's original value, which is then stored in the status. The second call shortens the setting.
+ * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. This function has to be called twice. The first call only
+ * notes the setting's original value in the returned rescue, which the caller stores in the status. The second call shortens the setting.
  * Because the original value is stored first, it can be put back even after a crash of the operator. If the rescue of another timeline has
  * already shortened the setting, that other rescue is the one that puts the original value back.
  */
@@ -120,8 +120,8 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
 }
 
 /**
- * Compares the WAL in remote storage with the pageserver's, reading it through a new, empty replica (a seed). The seed's start LSN is
- * lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
+ * Reads the WAL in remote storage through a new, empty replica (a seed), and compares that WAL with the pageserver's. The seed's start LSN
+ * is lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
  */
 async function compareThroughSeed(
   observed: Observed,

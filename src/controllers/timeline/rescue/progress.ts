@@ -162,8 +162,8 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // Remove `foreignTerm`, the term of a compute that was suspected of running on outdated replicas, from an abandoned rescue. The timeline
-  // needs no rescue any more, so the suspicion is over. If the term stayed, the plan for the next loss would inherit it, and refuse a
+  // Remove `foreignTerm` from an abandoned rescue. That field has the term of a compute that was suspected of running on outdated replicas.
+  // The timeline needs no rescue any more, so the suspicion is over. If the term stayed, a later rescue plan would inherit it, and refuse a
   // compute that has proved to be healthy.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };

@@ -13,16 +13,16 @@ export function readPageserver(observed: Observed): PageserverReading | undefine
   const { cluster, timeline, record, rescue } = observed;
   if (cluster.pageservers === undefined) return NOT_ASKED;
   const { positions } = cluster.pageservers;
-  // If the pageserver's position was read too long ago, request a reconcile for the moment when the pageserver responds again. A rescue
-  // that is under way does not need that, because it is reconciled at short intervals anyway.
+  // If the pageserver's position was read too long ago, reconcile again as soon as the pageserver responds. A rescue that is under way does
+  // not need that, because it is reconciled at short intervals anyway.
   const waits = !isRecent(observed, positions.read(timeline)) && !isUnderWay(rescue);
   return positions.read(timeline, waits ? () => cluster.enqueue(record, 'user') : undefined);
 }
 
 /**
- * Whether the pageserver's position was read at most `READING_AGE_MAX_MS` before this reconcile began to read the replicas, or at any later
- * time. The time that the reconcile has taken since then does not count. If a safekeeper's machine is dead, every reconcile waits for it,
- * and the position would otherwise always seem too old.
+ * Whether the pageserver's position is recent enough. Its age is measured at the moment when this reconcile began to read the replicas, and
+ * may be at most `READING_AGE_MAX_MS`. Measuring the age now would not work: if a safekeeper's machine is dead, every reconcile waits for
+ * that safekeeper, and the position would always seem too old.
  */
 export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
   return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;

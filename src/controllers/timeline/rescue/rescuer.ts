@@ -162,7 +162,8 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
-        // A restart without a seed makes `restore` copy the survivor. Only such a copy needs a fence, which the cluster's spec may forbid.
+        // If the step has no seed, `restore` copies the survivor when the pod restarts. That copy may need a fence, which the cluster's
+        // spec may forbid. Creating a seed needs no fence.
         return step.seed === undefined && isFenceForbidden(observed, step.id)
           ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
           : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
@@ -205,9 +206,9 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the rescue's plan, and compares the person's annotation with the plan. An annotation that names another plan is marked as handled,
- * so that it cannot start a later plan. The plan is then made a second time, because the plan's id is derived from the last handled
- * annotation.
+ * Makes the rescue's plan, and compares the person's annotation with the plan. If the annotation names another plan, it is marked as
+ * handled, so that it cannot start a rescue later. A plan's id is derived from the last handled annotation, so in that case the plan is
+ * made a second time.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
@@ -263,8 +264,8 @@ function entryOf(
 }
 
 /**
- * The step that a rescue may take while `veto`, such as a pause, forbids the rescue to go on. Despite a veto, the rescue undoes its
- * temporary changes, and a person can cancel the rescue. An operator that is not the leader takes no step at all.
+ * The step that a rescue may take while it is held up by `veto`, such as a pause. The rescue may still undo its temporary changes, and a
+ * person can still cancel it. An operator that is not the leader takes no step at all.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

@@ -65,9 +65,9 @@ function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: 
 }
 
 /**
- * Whether the plan loses only the commits that a compute has overwritten with another history. `ReplacedSpan` is the LSN range of those
- * commits. If only those commits are lost, the span's `untilMs` says when the last of them was seen. If the plan also gives up that
- * compute's own commits, the time of the last lost commit is not known.
+ * Whether the only lost commits are those that a compute has overwritten with another history. `ReplacedSpan` is their LSN range. If so,
+ * the span's `untilMs` says when the last lost commit was seen. If the plan also gives up that compute's own commits, the time of the last
+ * lost commit is not known.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;

@@ -19,7 +19,7 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
     : `Too few intact replicas are left (${summary(replicas)}).`;
   const ahead =
     plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
-      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. Going on with the remaining replicas without a rescue could leave a database that does not start.`
+      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. If you keep using the remaining replicas without a rescue, the database may fail to start.`
       : '';
   return what + ahead;
 }
@@ -36,14 +36,14 @@ export function describeRetirement({ refusal }: RescueEntry): string {
 }
 
 /**
- * Adds a note to `message`, which says that the rescue annotation was ignored. If the annotation's value is malformed, the note goes in
- * front, so that it survives if a long message is truncated.
+ * Extends `message` with a note that the rescue annotation was ignored. If the annotation's value is malformed, the note goes in front, so
+ * that it survives if a long message is truncated.
  */
 export function withIgnored(message: string, value: string | undefined): string {
   if (value === undefined) return message;
   const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not start the planned rescue`;
   return parseDecision(value).order === 'Unclear'
-    ? `${annotation}: its value must be the text in status.rescue.decision, "ID cancel" or "ID retire". ${message}`
+    ? `${annotation}: its value must be one of three: the text in status.rescue.decision, "ID cancel" or "ID retire". ID is the first word of that text. ${message}`
     : `${message} ${annotation}, because it is not a decision for the current plan.`;
 }
 
@@ -89,7 +89,7 @@ function describePhase(rescue: Rescue): string {
     case 'Probing':
       return 'looks for more WAL in remote storage';
     case 'Replaying':
-      return `gives the pageserver the WAL in remote storage, up to ${formatLsn(rescue.remoteLsn)}`;
+      return `lets the pageserver read WAL from remote storage, up to ${formatLsn(rescue.remoteLsn)}`;
     case 'Seeding':
       return `creates the replicas at ${formatLsn(rescue.lsn)}`;
     case 'Resuming':
@@ -97,6 +97,6 @@ function describePhase(rescue: Rescue): string {
     case 'Done':
       return `has ended: the timeline goes on at ${formatLsn(rescue.lsn)}`;
     case 'Abandoned':
-      return 'is abandoned: either it was cancelled, or what is left of the timeline has changed since the plan was made';
+      return "is abandoned: either it was cancelled, or the timeline's remaining data has changed since the plan was made";
   }
 }
