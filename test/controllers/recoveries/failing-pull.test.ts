@@ -14,7 +14,7 @@ test('a timeline that is too long for a snapshot is explained, with the way out'
   expect(result).toMatchObject({ kind: 'Failed', reason: 'RecoveryFailed' });
   expect(result).toHaveProperty(
     'message',
-    expect.stringMatching(/1025 segments .* 1000 at most.*restore --missing.*cut/),
+    expect.stringMatching(/\(cut\).*1025 segments .* 1000 at most.*restore --missing/),
   );
 });
 
