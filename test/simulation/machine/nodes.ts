@@ -209,10 +209,9 @@ export class Nodes {
     if (uid !== object.metadata.uid || resourceVersion !== object.metadata.resourceVersion)
       return json({ kind: 'Status', reason: 'Conflict', code: 409 }, 409);
     if (plural === CLAIMS) this.judgeDeletion(neon.safekeeper(Number(id)));
-    const isAtOnce = plural === 'pods' && (gracePeriodSeconds === 0 || !(object as unknown as Pod).spec.nodeName);
     if (plural === 'pods' && !this.faults.has(this.hostOf(neon.safekeeper(Number(id)))))
       for (const event of ['disruption', 'deletion'] as const) neon.emit(event, neon.safekeeper(Number(id)));
-    if (isAtOnce) kubernetes.delete('pods', object.metadata.name);
+    if (plural === 'pods' && gracePeriodSeconds === 0) kubernetes.delete('pods', object.metadata.name);
     else this.terminate(plural!, object.metadata.name);
     this.note(`DELETE ${plural}`);
     return json({});
@@ -238,10 +237,14 @@ export class Nodes {
         this.violations.push(`the claim of safekeeper ${id} was deleted while ${other.id} lacked WAL`);
   }
 
+  /** A graceful deletion. The API server removes a pod without a node at once, because no kubelet would confirm its end. */
   terminate(plural: string, name: string): void {
-    const deletionTimestamp = formatTimestamp(this.world.time.wallMs);
-    if (!this.world.kubernetes.get(plural, name)?.metadata.deletionTimestamp)
-      this.world.kubernetes.patch(plural, name, { metadata: { deletionTimestamp, deletionGracePeriodSeconds: 30 } });
+    const { kubernetes, time } = this.world;
+    const object = kubernetes.get(plural, name);
+    const deletionTimestamp = formatTimestamp(time.wallMs);
+    if (plural === 'pods' && object && !(object as unknown as Pod).spec.nodeName) kubernetes.delete(plural, name);
+    else if (!object?.metadata.deletionTimestamp)
+      kubernetes.patch(plural, name, { metadata: { deletionTimestamp, deletionGracePeriodSeconds: 30 } });
   }
 
   private reconcile(): void {
