@@ -91,11 +91,12 @@ export class RecoveryEngine {
    * Makes a compute refill a hollow replica. It raises a fence, and then sends the configuration that the replica
    * lacks. The configuration lets the replica vote, so the replica first gets the term below which it must not vote.
    */
-  async refill({ fence, raised, admits, recipient }: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
+  async refill(refill: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
+    const { raised, admits, recipient } = refill;
     if (admits === undefined) {
       // A hollow replica endangers commits, so this fence waits for no lagging witness.
       const reads = await readReplicas(this.site.source, raised, signal);
-      return await raiseFence({ fence, raised, duringElection: false }, reads, this.site, signal);
+      return await raiseFence(refill, reads, this.site, signal);
     }
     const { clientOf, timeline } = this.site;
     try {

@@ -136,6 +136,8 @@ export interface Refill {
    * term.
    */
   readonly raised: readonly SafekeeperId[];
+  /** Whether an election is running, but has lasted so long that the plan no longer waits for it. */
+  readonly duringElection: boolean;
   /**
    * The membership configuration and the term to give to a recipient that lacks the configuration. This field stays undefined until all
    * other members have WAL from a compute that was elected after the fence.

@@ -1,4 +1,4 @@
-import { type Fence, isConnected } from '../recovery/fence.ts';
+import { type Fence, isConnected, isElectionUnderWay } from '../recovery/fence.ts';
 import { interruption } from '../recovery/interruption.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
@@ -80,7 +80,8 @@ export function planRefill(
   if (process === 'NotOffered' || policy.mode !== 'Automatic' || input.brake !== undefined) return undefined;
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
-  const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
+  const duringElection = isElectionUnderWay(witnesses);
+  const refill: Refill = { recipient: hollow.id, fence, raised, duringElection, admits: undefined, message };
   // Check that the witnesses really have the fence's term. The operator may have stored a fence without raising it on any member: it may
   // have postponed the fence because an election was running, or it may have lost its network connection.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
