@@ -37,6 +37,11 @@ export const memberFactsSchema = z.object({
   needsSeeds: flag()
     .describe('Whether a rescue that creates seeds (new replicas without WAL) is planned or under way.')
     .optional(),
+  isHalfSeeded: flag()
+    .describe(
+      'Whether a rescue that creates seeds has begun and not ended, so that members may wrongly respond "deleted".',
+    )
+    .optional(),
   hadOutdatedVoters: flag()
     .describe('Whether a compute could have started on outdated replicas since these timelines last had a quorum.')
     .optional(),
@@ -94,6 +99,7 @@ const FLAGS = [
   'isConfigured',
   'isDeletedAtController',
   'needsSeeds',
+  'isHalfSeeded',
   'hadOutdatedVoters',
   'hasMoved',
   'computeHasList',

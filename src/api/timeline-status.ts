@@ -311,6 +311,12 @@ export const timelineStatusSchema = z
     isDeletedAtController: flag()
       .describe('True once the storage controller has reported that the timeline was deleted.')
       .optional(),
+    isHalfSeeded: flag()
+      .describe(
+        'True if a rescue that creates seeds has begun and not ended, even if the object with that rescue was deleted. A member that ' +
+          'responds "deleted" then counts as having lost its replica, because the rescue may have excluded that member.',
+      )
+      .optional(),
     hadOutdatedVoters: flag()
       .describe(
         'True if a compute could have started on outdated replicas since the timeline last had a quorum. A rescue then lets a ' +

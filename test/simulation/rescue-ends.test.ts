@@ -146,3 +146,58 @@ test('a seal that no pod reports is named when it is in the way of an exclusion'
     seals.clear();
     await untilPhase(it, 'Done');
   }));
+
+/** The rescue sends three exclusions, and then two requests for each seed. Returns what was left before the rescue. */
+async function deleteObjectAfter(it: Hour, requests: number) {
+  const { world } = it;
+  it.strike(ALL);
+  await it.untilPlanned();
+  const left = it.whatIsLeft();
+  let sent = 0;
+  world.network.observers.add(({ method, url }) => {
+    const counts = sent === 0 ? url.endsWith('/exclude') : method !== 'GET' && url.includes(':7676/');
+    if (counts && ++sent === requests) world.resources.deleteObject(it.timelines[0]!);
+  });
+  it.decide();
+  expect(await world.within(240, () => sent >= requests)).toBe(true);
+  await world.pass(10);
+  world.operator.kill();
+  world.operator.start();
+  await world.pass(60);
+  return left;
+}
+
+test.each([
+  { after: 'the first exclusion', requests: 1 },
+  { after: 'the first seed', requests: 5 },
+])('a rescue is planned again if its object is deleted after $after', ({ requests }) =>
+  hour({ ...ONE, isProtected: false }, async (it) => {
+    const left = await deleteObjectAfter(it, requests);
+    expect(entryOf(it)?.phase, it.describe()).toBe('Planned');
+    await it.decideUntilSafe();
+    await it.expectToGoOn(left);
+  }),
+);
+
+test('if the object is deleted after the second seed, the third member is copied once it has restarted', () =>
+  hour({ ...ONE, isProtected: false }, async (it) => {
+    const { resources, neon } = it.world;
+    const left = await deleteObjectAfter(it, 7);
+    expect(it.describe()).toContain('Safekeeper 3 accepts no copy until you restart it');
+    expect(resources.objectOf(it.timelines[0]!)?.status).toMatchObject({ isHalfSeeded: true, history: [] });
+    await it.stopComputes();
+    it.world.restartContainer(neon.safekeeper(3));
+    await it.untilSafe();
+    expect(resources.objectOf(it.timelines[0]!)?.status?.isHalfSeeded).toBeUndefined();
+    await it.expectToGoOn(left);
+  }));
+
+test('the refill of a hollow replica does not wait for ever for an election to end', () =>
+  hour({ ...ONE, isProtected: false }, async (it) => {
+    await deleteObjectAfter(it, 7);
+    const stuckAt = it.timelines[0]!.acknowledged.end;
+    it.world.restartContainer(it.world.neon.safekeeper(3));
+    await it.world.pass(120);
+    expect(it.timelines[0]!.acknowledged.end).toBeGreaterThan(stuckAt);
+    expect(it.describe()).toContain('run restore --repair');
+  }));

@@ -2220,6 +2220,9 @@ spec:
                           isDeletedAtController:
                             description: Whether the storage controller has reported that these timelines were deleted.
                             type: boolean
+                          isHalfSeeded:
+                            description: Whether a rescue that creates seeds has begun and not ended, so that members may wrongly respond "deleted".
+                            type: boolean
                           lost:
                             description: Safekeepers that have lost their replicas of these timelines. The storm brake (recovery.maxLost) counts
                               these losses.

@@ -781,6 +781,11 @@ spec:
                 isDeletedAtController:
                   description: True once the storage controller has reported that the timeline was deleted.
                   type: boolean
+                isHalfSeeded:
+                  description: True if a rescue that creates seeds has begun and not ended, even if the object with that rescue was
+                    deleted. A member that responds "deleted" then counts as having lost its replica, because the rescue
+                    may have excluded that member.
+                  type: boolean
                 lastHandledApprove:
                   description: The last value of the annotation safekeeper.dev/approve that was carried out or refused.
                   maxLength: 256

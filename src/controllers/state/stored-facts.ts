@@ -39,6 +39,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
     needsSeeds: needsSeeds(parsed.value.rescue),
+    isHalfSeeded: parsed.value.isHalfSeeded ?? false,
     hadOutdatedVoters: parsed.value.hadOutdatedVoters ?? false,
     hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
     damaged: parseIds(idsOf(({ state, wasDamaged }) => state === 'Damaged' || wasDamaged === true)),
@@ -70,6 +71,7 @@ export function factEntries(
       isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
     deletedOn: entry(memberFacts.deletedOn),
     isDeletedAtController: memberFacts.isDeletedAtController || undefined,
+    isHalfSeeded: memberFacts.isHalfSeeded || undefined,
     hadOutdatedVoters: memberFacts.hadOutdatedVoters || undefined,
     baseline: baseline === undefined ? undefined : baselineEntry(baseline),
   };

@@ -191,8 +191,8 @@ class Groups {
   }
 }
 
-function isTroubled({ deletedOn, hollow, damaged }: MemberFacts): boolean {
-  return deletedOn.length + hollow.length + damaged.length > 0;
+function isTroubled({ deletedOn, hollow, damaged, isHalfSeeded }: MemberFacts): boolean {
+  return isHalfSeeded || deletedOn.length + hollow.length + damaged.length > 0;
 }
 
 function isDerivable(

@@ -54,7 +54,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const isOlder = (previous === undefined && record.isInherited) || wasForgotten(observed);
   const inherited = isOlder && replacement.replaced.length === 0 ? formerHolders(planned) : [];
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
-  const memberFacts = { ...learned, holders, ...replacement, needsSeeds: needsSeeds(rescuing?.entry) };
+  const seeding = { needsSeeds: needsSeeds(rescuing?.entry), isHalfSeeded: isHalfSeeded(observed, acted) };
+  const memberFacts = { ...learned, holders, ...replacement, ...seeding };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followRest(observed, planned);
   const { positions } = record;
@@ -82,6 +83,13 @@ export function judge(observed: Observed, acted: Acted): Judged {
   };
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+/** See `MemberFacts.isHalfSeeded`. If the rescue was lost with its object, the fact stays until the timeline is whole, or rescued again. */
+function isHalfSeeded({ record }: Observed, { planned, rescuing }: Acted): boolean {
+  const entry = rescuing?.entry;
+  if (entry !== undefined && entry.phase !== 'Planned') return needsSeeds(entry);
+  return record.memberFacts.isHalfSeeded && planned.plan.kind !== 'Settled';
 }
 
 function latestPositions({ cluster, timeline, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {

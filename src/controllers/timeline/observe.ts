@@ -45,23 +45,40 @@ export async function observe(
   if (isRequested) retryAtOnce(context);
   if (isRequested || record.isStale) tracking.disks.expire();
 
-  const startedMs = clock.monotonicMs();
-  const ingested = lastIngested(context);
   const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
+  let round = await readAndCompare(context, ids, known, signal);
+  // If the pageserver has restarted since its position was read, begin again: first the new position, and then the replicas.
+  if (round.hasPageserverRestarted && (await cluster.pageservers?.positions.readNow(context.timeline, signal)) === true)
+    round = await readAndCompare(context, ids, undefined, signal);
+  const { readAtMs, ingested, ownership } = round;
+  const observation = await followLosses(context, round.observation, signal);
+  rememberReads(context, observation);
+  // Skip the check of WAL files while a recovery runs, so that the check does not compete with the pull for the donor's disk.
+  if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
+  const checked =
+    known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
+  return { ...context, observation, readAtMs, ingested: checked, ownership };
+}
+
+/** Reads the replicas, unless their statuses are already `known`, and compares their WAL with the baseline and with the pageserver. */
+async function readAndCompare(
+  context: ReconcileContext,
+  ids: readonly SafekeeperId[],
+  known: Observation | undefined,
+  signal: AbortSignal,
+) {
+  const { record, clock } = context;
+  const readAtMs = clock.monotonicMs();
+  const ingested = lastIngested(context);
   const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
   const corrected = () => withTombstones(reads, record.memberFacts, record.positions.baseline);
   await askWhetherDeleted(context, corrected(), signal);
   const ownership = await askAfterRestart(context, reads, signal);
   const hashed = await withFingerprints(context, corrected(), signal);
   const compared = await withPageserverCommits(context, hashed, ingested, signal);
-  const observation = await followLosses(context, compared, signal);
-  rememberReads(context, observation);
-  // Skip the check of WAL files while a recovery runs, so that the check does not compete with the pull for the donor's disk.
-  if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
-  const checked =
-    known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
-  return { ...context, observation, readAtMs: startedMs, ingested: checked, ownership };
+  const hasPageserverRestarted = compared === undefined;
+  return { readAtMs, ingested, ownership, observation: compared ?? hashed, hasPageserverRestarted };
 }
 
 async function read(
@@ -74,10 +91,13 @@ async function read(
     await withStartedCompute(context, await readAll(context, ids, signal), signal),
     signal,
   );
-  const { rescue } = context;
-  return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.way === 'Pageserver'
-    ? withoutTraces(reads)
-    : reads;
+  return mayHaveTraces(context) ? withoutTraces(reads) : reads;
+}
+
+/** Whether the members may show the temporary changes of a rescue with seeds, such as its tombstones. */
+function mayHaveTraces({ rescue, record }: ReconcileContext): boolean {
+  if (rescue === undefined) return record.memberFacts.isHalfSeeded;
+  return (isUnderWay(rescue) || rescue.phase === 'Retired') && rescue.way === 'Pageserver';
 }
 
 /**
@@ -147,8 +167,10 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {
   const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
-  const hasRestarted = (read?.startedMs ?? 0) > Date.parse(rescue.times?.pageserverStarted ?? '');
-  return hasRestarted || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
+  // A process that has started earlier counts too: the tenant has then moved to another pageserver, which begins at the last upload.
+  const [nowMs = NaN, plannedMs] = [read?.startedMs, Date.parse(rescue.times?.pageserverStarted ?? '')];
+  const isOtherProcess = Math.abs(nowMs - plannedMs) > 0;
+  return isOtherProcess || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
 }
 
 /**

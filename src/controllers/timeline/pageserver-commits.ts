@@ -20,7 +20,10 @@ import type { ReconcileContext } from './steps.ts';
 // Checks whether replicas have the same history as the pageserver, by comparing commit timestamps
 // ("The pageserver's last commit" in docs/internals/histories.md).
 
-type Asking = Pick<ReconcileContext, 'cluster' | 'timeline'>;
+interface Asking extends Pick<ReconcileContext, 'cluster' | 'timeline'> {
+  /** If given, collects the start times of the pageserver processes that respond. */
+  readonly processes?: Set<number | undefined>;
+}
 
 /**
  * The largest possible distance in bytes between the end of one WAL record and the end of the field `xl_prev` in the next record's header.
@@ -43,13 +46,18 @@ const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
 /**
  * Compares each replica's last commit with the pageserver's, and adds the result to the replica's status. The comparison is made only while
  * the replicas may have a different history than the pageserver.
+ *
+ * Returns undefined if the commits were reported by another pageserver process than the position (`ingested`). A restarted pageserver may
+ * have lost the commits up to that position, and may have read another history in their place. Its last commit would then match the
+ * replicas', and seem to prove that they have the lost commits.
  */
 export async function withPageserverCommits(
-  context: ReconcileContext,
+  reconcile: ReconcileContext,
   observation: Observation,
   ingested: Ingested | undefined,
   signal: AbortSignal,
-): Promise<Observation> {
+): Promise<Observation | undefined> {
+  const context = { ...reconcile, processes: new Set([ingested?.startedMs]) };
   const { tracking } = context;
   if (ingested === undefined || !isHistoryInDoubt(context, observation, ingested)) {
     tracking.keepSharedCommits(undefined);
@@ -62,7 +70,7 @@ export async function withPageserverCommits(
   for (const holder of answersOf(observation).filter(({ status }) => hasWal(status))) {
     const { id, status } = holder;
     const position = minLsn(ingested.lowestLsn, recordEnd(status.flushLsn));
-    const key = keyOf(context, holder, position);
+    const key = keyOf(ingested, holder, position);
     const sharedCommit =
       found.get(key) ??
       before?.get(key) ??
@@ -76,8 +84,9 @@ export async function withPageserverCommits(
     const checked = join === undefined ? sharedCommit : { ...sharedCommit, join };
     compared.set(id, { ...reading, answer: { kind: 'Status', status: { ...status, sharedCommit: checked } } });
   }
-  tracking.keepSharedCommits(found);
-  return compared;
+  const isSameProcess = context.processes.size === 1;
+  tracking.keepSharedCommits(isSameProcess ? found : undefined);
+  return isSameProcess ? compared : undefined;
 }
 
 /**
@@ -125,14 +134,13 @@ function isHistoryInDoubt(context: ReconcileContext, observation: Observation, i
  * The cache key for the comparison of a replica's commits with the pageserver's. A cached result is valid until the pageserver restarts, or
  * the replica's WAL changes.
  */
-function keyOf({ cluster, timeline }: ReconcileContext, { id, status }: Holder, position: Lsn): string {
-  const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
+function keyOf({ startedMs }: Ingested, { id, status }: Holder, position: Lsn): string {
   const digests = (status.fingerprints ?? []).map((each) => `${each.lsn}:${each.digest}`);
   return [startedMs, position, status.flushLsn, status.lastLogTerm, ...(digests.length > 0 ? digests : [id])].join(' ');
 }
 
 async function compare(
-  context: ReconcileContext,
+  context: Asking,
   { id, status }: Holder,
   position: Lsn,
   signal: AbortSignal,
@@ -165,19 +173,18 @@ interface Cache {
  * or if the replica's start LSN, its last term or `forks` change.
  */
 async function checkJoin(
-  context: ReconcileContext,
+  context: Asking & Pick<ReconcileContext, 'record'>,
   { id, status }: Holder,
   last: SharedCommit,
   ingested: Ingested,
   { before, found }: Cache,
   signal: AbortSignal,
 ): Promise<Join | undefined> {
-  const { cluster, timeline, record } = context;
+  const { record } = context;
   if (last.continuity !== 'Yes' || last.askedLsn !== ingested.lowestLsn) return undefined;
   const forks = possibleJoinsOf(record.positions.baseline, status, ingested).filter((fork) => fork <= last.lsn);
   if (forks.length === 0 || record.memberFacts.damaged.includes(id)) return undefined;
-  const { startedMs } = cluster.pageservers?.positions.ingested(timeline) ?? {};
-  const key = ['join', startedMs, id, status.timelineStartLsn, status.lastLogTerm, ...forks].join(' ');
+  const key = ['join', ingested.startedMs, id, status.timelineStartLsn, status.lastLogTerm, ...forks].join(' ');
   const probe = joinProbeOf(context, walOf(context, { id, status }, signal), signal);
   const join = before?.get(key)?.join ?? (await searchJoin(probe, forks, ingested).catch(ignoreFailure));
   if (join !== undefined && join.kind !== 'Unknown') found.set(key, { ...last, join });
@@ -216,9 +223,11 @@ async function lastCommitTime(asking: Asking, at: Lsn, signal: AbortSignal) {
   return (await askPageserver(asking, at, signal))?.lastCommitUs;
 }
 
-async function askPageserver({ cluster, timeline }: Asking, at: Lsn, signal: AbortSignal) {
+async function askPageserver({ cluster, timeline, processes }: Asking, at: Lsn, signal: AbortSignal) {
   const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
-  return await shard?.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs);
+  const times = await shard?.client.timesOf(shard, timeline.timelineId, at, signal, limits.fingerprintTimeoutMs);
+  if (times?.startedMs !== undefined) processes?.add(times.startedMs);
+  return times;
 }
 
 function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinProbe {

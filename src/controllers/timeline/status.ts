@@ -201,6 +201,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status.holders,
       status.deletedOn,
       status.isDeletedAtController,
+      status.isHalfSeeded,
       status.hadOutdatedVoters,
       status.remedy,
     ],

@@ -11,6 +11,8 @@ export interface Ingested {
   readonly uploadedLsn?: Lsn;
   /** Whether the pageserver is still at the position at which the timeline was created. Undefined if only a stored position is known. */
   readonly isUnwritten?: boolean;
+  /** Wall time at which the pageserver of shard 0 has started. It identifies the process that has reported this position. */
+  readonly startedMs?: number | undefined;
   /** Whether the tenant has more than one shard. */
   readonly isSharded?: boolean;
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */

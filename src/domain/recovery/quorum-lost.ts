@@ -62,7 +62,7 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isReplaced || isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `Commits that no pageserver had read are missing: a compute continued on replicas that were rolled back or created again (${summary(replicas)}).`,
+        `Commits are missing, and no pageserver has them: a compute continued on replicas that were rolled back or created again (${summary(replicas)}).`,
         'If you delete this object instead, the operator accepts the current replicas as they are, ' +
           'unless one of them still has the missing commits.',
       );

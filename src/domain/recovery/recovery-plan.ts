@@ -50,6 +50,7 @@ import {
   RECHECK_MS,
   refusal,
   silence,
+  tombstone,
   waitForWitnesses,
   withoutWal,
 } from './recovery-rules.ts';
@@ -286,6 +287,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     silence(input, members, lost) ??
     refusal(input, lost) ??
     controllerObjection(input, members, replicas, lost) ??
+    tombstone(input, lost) ??
     backoff(input, isUrgent(input, members, replicas)) ??
     inspectRecipient(input, replicas, lost) ??
     // Wait until the compute may be interrupted, and check the disks only afterwards. The wait can take hours, so an earlier check of the

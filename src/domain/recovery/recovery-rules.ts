@@ -192,6 +192,21 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
   );
 }
 
+/**
+ * Waits until the recipient has restarted, if a rescue has excluded it. Until then its tombstone makes it refuse every copy, and each
+ * attempt would raise a fence for nothing. Outside a rescue this happens only if the rescue's SafekeeperTimeline was deleted.
+ */
+export function tombstone({ observation, nowMs }: PlanInput, { id }: Replica): Plan | undefined {
+  const answer = observation.get(id)?.answer;
+  if (answer?.kind !== 'NotFound' || answer.isExcluded !== true) return undefined;
+  const message = `Safekeeper ${id} accepts no copy until you restart it, because an unfinished rescue has removed its replica.`;
+  return {
+    ...wait('RetryBackoff', nowMs + RECHECK_MS, message),
+    stalled: 'RecoveryKeepsFailing',
+    restart: { id, needsRestore: false },
+  };
+}
+
 /** Waits after a failed attempt. */
 export function backoff({ failed, nowMs }: PlanInput, commitsWait: boolean): Plan | undefined {
   if (failed === undefined) return undefined;

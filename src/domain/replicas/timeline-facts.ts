@@ -43,6 +43,11 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
+   * Whether a rescue with seeds has begun and not ended. The fact is stored apart from the rescue, because the rescue is lost if somebody
+   * deletes the SafekeeperTimeline, while the members that it has excluded go on responding "deleted".
+   */
+  readonly isHalfSeeded: boolean;
+  /**
    * Whether outdated replicas could have elected a new compute at any time since the timeline last had a quorum. The fact is stored because
    * the operator may never see such a compute, which can keep running even after the outdated replicas are lost too.
    */
@@ -81,6 +86,7 @@ export const NO_MEMBER_FACTS: MemberFacts = {
   deletedOn: [],
   isDeletedAtController: false,
   needsSeeds: false,
+  isHalfSeeded: false,
   hadOutdatedVoters: false,
   hollow: [],
   damaged: [],

@@ -15,8 +15,6 @@ export interface PageserverPosition extends Ingested {
   readonly isStartable: boolean;
   /** The major version of Postgres. */
   readonly pgVersion: number;
-  /** Wall time at which the pageserver of shard 0 has started. */
-  readonly startedMs?: number | undefined;
 }
 
 /**

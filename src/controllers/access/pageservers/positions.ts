@@ -1,6 +1,8 @@
 import type { Clock } from '../../../base/clock.ts';
 import { Semaphore } from '../../../base/concurrency.ts';
+import { aborted, startDeadline } from '../../../base/deadline.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
+import { limits } from '../../../base/limits.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../../domain/lsn.ts';
 import type { PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
@@ -175,6 +177,15 @@ export class Positions {
     if (problem !== undefined) return { answer: { kind: 'Unknown', problem }, ageMs, unmovedMs: 0 };
     if (typeof known !== 'object') return { answer: { kind: 'NoTimeline' }, ageMs, unmovedMs: 0 };
     return { answer: { kind: 'Position', ...known }, ageMs, unmovedMs: reading.readAtMs - known.movedAtMs };
+  }
+
+  /** Asks the pageservers for the timeline's position, and waits for the request to end. False if it does not end within a few seconds. */
+  async readNow(timeline: TenantTimelineId, signal: AbortSignal): Promise<boolean> {
+    using deadline = startDeadline(limits.probeTimeoutMs, "reading the pageserver's position", signal);
+    const ended = new Promise<void>((resolve) => this.want(timeline, resolve));
+    await Promise.race([ended, aborted(deadline.signal)]);
+    signal.throwIfAborted();
+    return !deadline.signal.aborted;
   }
 
   /**
