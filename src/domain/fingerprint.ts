@@ -32,6 +32,11 @@ export const WINDOW_BYTES = 64n * 1024n;
  */
 export const DIGEST_HEX_DIGITS = 12;
 
+/** Makes a fingerprint from the SHA-256 of the window's WAL, in hexadecimal. */
+export function fingerprintOf({ fromLsn, lsn }: WalWindow, sha256: string, readAtMs: number): Fingerprint {
+  return { fromLsn, lsn, digest: BigInt(`0x${sha256.slice(0, DIGEST_HEX_DIGITS)}`), readAtMs };
+}
+
 /** Identifies a commit by the timestamp in its WAL record. */
 export interface CommitTime {
   /** Microseconds since 1970. */

@@ -1,5 +1,6 @@
+import { createHash } from 'node:crypto';
 import { Failure } from '../base/failure.ts';
-import { type CommitTime, continuityOf } from '../domain/fingerprint.ts';
+import { type CommitTime, continuityOf, type Fingerprint, fingerprintOf } from '../domain/fingerprint.ts';
 import { type History, isAtStart } from '../domain/history/history.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import { NO_COMMIT, type Seed } from '../domain/rescue/seed.ts';
@@ -51,4 +52,17 @@ export async function hasPageserverCommit(
   // then.
   if (commit === undefined) return isAtStart(seed.lsn, history?.startLsn) || (await hasNothingBefore(wal, seed.lsn));
   return continuityOf<CommitTime>({ timeUs: seed.lastCommitUs }, [commit]) === 'Yes';
+}
+
+/** Whether the WAL in remote storage has other bytes than those from which the fingerprint `known` was made. */
+export async function differsFrom(known: Fingerprint, objects: UploadedObjects): Promise<boolean> {
+  const hash = createHash('sha256');
+  // The fingerprint's WAL may span two segments.
+  for (let from = known.fromLsn; from < known.lsn; ) {
+    const offset = Number(from % BigInt(SEGMENT_BYTES));
+    const sizeBytes = Math.min(Number(known.lsn - from), SEGMENT_BYTES - offset, Number(PIECE_BYTES));
+    hash.update(await objects.read(segmentNumber(from, SEGMENT_BYTES), offset, sizeBytes));
+    from = lsn(from + BigInt(sizeBytes));
+  }
+  return continuityOf(known, [fingerprintOf(known, hash.digest('hex'), 0)]) === 'No';
 }

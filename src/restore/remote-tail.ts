@@ -2,6 +2,7 @@ import type { TenantTimelineId } from '../domain/ids.ts';
 import { type Lsn, minLsn, SEGMENT_BYTES } from '../domain/lsn.ts';
 import type { Baseline } from '../domain/history/baseline.ts';
 import { mayContinue, soundEndOf } from '../domain/rescue/partial-segments.ts';
+import { fingerprintToMatch } from '../domain/rescue/remote-history.ts';
 import { type Seed, seedSettings } from '../domain/rescue/seed.ts';
 import { type PartialUpload, readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';
 import { type RemoteStorage, remoteStorageFailed } from '../remote-storage/remote-storage.ts';
@@ -10,7 +11,7 @@ import { LONG_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from '../safekeeper/wal/wal-pa
 import { partialSegmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 import { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 import type { SegmentFile } from '../transfer/timelines/create-timeline.ts';
-import { hasPageserverCommit } from './remote-commit.ts';
+import { differsFrom, hasPageserverCommit } from './remote-commit.ts';
 import { findReplacedLsn } from './replaced-segment.ts';
 import { findBeginnings } from './rolled-back-uploads.ts';
 
@@ -70,8 +71,17 @@ export async function findRemoteTail(
   const startLsn = ranges.find((range) => range.fromLsn <= fromLsn && fromLsn <= range.toLsn)?.fromLsn ?? fromLsn;
   const uploaded = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
   const wholeOnes = new UploadedObjects(storage, id, uploaded, signal);
-  if (toLsn > fromLsn && !(await hasPageserverCommit(wholeOnes, { startLsn, endLsn: toLsn }, seed, baseline)))
-    toLsn = fromLsn;
+  // Other bytes at the stored fingerprint count only if valid records lead from the seed past the fingerprint. Otherwise the usable WAL
+  // ends earlier anyway, for example where an old history's segment follows segments that the known history has overwritten.
+  const isOtherHistory = async (objects: UploadedObjects, endLsn: Lsn) => {
+    const known = fingerprintToMatch(baseline, seed.lsn, { startLsn, endLsn });
+    if (known === undefined || !(await differsFrom(known, objects))) return false;
+    return (await verify(objects, seed.lsn, endLsn)).endLsn >= known.lsn;
+  };
+  const continuesSeed = async (objects: UploadedObjects, endLsn: Lsn) =>
+    (await hasPageserverCommit(objects, { startLsn, endLsn }, seed, baseline)) &&
+    !(await isOtherHistory(objects, endLsn));
+  if (toLsn > fromLsn && !(await continuesSeed(wholeOnes, toLsn))) toLsn = fromLsn;
   const stored = { ...uploaded, toLsn };
   const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
   // Where the usable whole segments end. That is before `toLsn` if one of them is damaged, or belongs to another history.
@@ -81,8 +91,10 @@ export async function findRemoteTail(
     const limitLsn = soundEndOf(partial, logs, seed, baseline);
     const objects = new UploadedObjects(storage, id, { ...stored, toLsn: lastLsn, partial }, signal);
     if (limitLsn <= best.endLsn || (await isFromBefore(objects, lastLsn, baseline))) continue;
-    if (lastLsn === fromLsn && !(await hasPageserverCommit(objects, { startLsn, endLsn: limitLsn }, seed, baseline)))
-      continue;
+    // If whole segments come first, they were already found to have the pageserver's last commit.
+    const isUsable =
+      lastLsn === fromLsn ? await continuesSeed(objects, limitLsn) : !(await isOtherHistory(objects, limitLsn));
+    if (!isUsable) continue;
     const { endLsn } = await verify(objects, whole.endLsn, limitLsn);
     if (endLsn > best.endLsn && startOf(endLsn) === lastLsn) best = { endLsn, objects };
   }

@@ -61,15 +61,13 @@ async function rescueAll(site: Site): Promise<void> {
   await site.neon.startPageserver();
 }
 
-/**
- * While no operator runs, one history uploads a segment, and is then lost with the pageserver's memory. The pageserver takes a second
- * history, up to a position at which a record of the first begins. Only the bytes show that the segment is not its own.
- */
-async function leaveForeignSegment(site: Site): Promise<void> {
+const flushedOn = async (branch: Branch) => parseLsn(await branch.sql('select pg_current_wal_flush_lsn()'))!;
+
+/** While no operator runs, one history uploads a segment, and is then lost with the pageserver's memory. Returns that segment. */
+async function loseUploadedHistory(site: Site) {
   const { main, neon } = site;
   const kubernetes = site.kubernetes!;
   const all = IDS.map((id) => site.safekeeper(id));
-  const flushed = async () => parseLsn(await main.sql('select pg_current_wal_flush_lsn()'))!;
   main.isWriting = false;
   await sleep(1);
   await main.suspend();
@@ -79,7 +77,7 @@ async function leaveForeignSegment(site: Site): Promise<void> {
   const snapshots = all.map((each) => each.snapshot());
   await Promise.all(all.map((each) => each.start()));
   await main.start();
-  const segment = segmentNumber(await flushed(), SEGMENT_BYTES);
+  const segment = segmentNumber(await flushedOn(main), SEGMENT_BYTES);
   await main.sql(SMALL_RECORDS);
   await main.sql(A_SEGMENT_OF_WAL);
   const isUploaded = async () => segmentNumber(parseLsn((await main.replica(1)).backup_lsn)!, SEGMENT_BYTES) > segment;
@@ -87,7 +85,41 @@ async function leaveForeignSegment(site: Site): Promise<void> {
   await Promise.all([main.kill(), neon.killPageserver()]);
   for (const [at, each] of all.entries()) await each.replaceDisk(snapshots[at]);
   await Promise.all([neon.startPageserver(), ...all.map((each) => each.start())]);
+  return segment;
+}
 
+/** Rescues the timeline from empty disks, and checks that the WAL in remote storage stays unused. */
+async function rescueWithoutRemoteWal(site: Site) {
+  const kubernetes = site.kubernetes!;
+  if (site.mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  const plan = await untilPlanned(site, site.main);
+  await kubernetes.command('rescue', '--yes');
+  const { rescue } = (await kubernetes.timelineObject(site.main.timeline)).status;
+  const isLeftAlone = rescue.unusedRemoteLsn !== undefined && parseLsn(rescue.lsn)! <= parseLsn(plan.pageserverLsn)!;
+  site.check(isLeftAlone, `the result is ${JSON.stringify(rescue)}`);
+  return plan;
+}
+
+/** The operator sees a second history. A crash takes the pageserver back to the fork, where both histories continue its WAL. */
+async function leaveSegmentAfterFork(site: Site): Promise<void> {
+  const { main, neon } = site;
+  await loseUploadedHistory(site);
+  await main.start();
+  await main.sql(SMALL_RECORDS);
+  await site.kubernetes!.restartOperator();
+  await site.untilWhole();
+  await Promise.all([main.kill(), neon.killPageserver()]);
+  await Promise.all(IDS.map((id) => site.safekeeper(id).replaceDisk()));
+  await neon.startPageserver();
+  const plan = await rescueWithoutRemoteWal(site);
+  site.check(parseLsn(plan.committedLsn)! > parseLsn(plan.pageserverLsn)!, 'the operator has seen no later commit');
+}
+
+/** The pageserver takes a second history, up to a position at which a record of the first begins. Only the bytes tell them apart. */
+async function leaveForeignSegment(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const segment = await loseUploadedHistory(site);
   main.isWriting = true;
   await main.start();
   await main.commits();
@@ -104,19 +136,13 @@ async function leaveForeignSegment(site: Site): Promise<void> {
   let size = 0;
   await until('a position at which a foreign record begins', async () => {
     await main.sql(`select pg_logical_emit_message(true, 'pad', repeat('x', ${8 * (size++ % 16)}))`);
-    return (await findLastCommit(wal, await flushed(), 10_000)) !== undefined;
+    return (await findLastCommit(wal, await flushedOn(main), 10_000)) !== undefined;
   });
   await main.untilIngested();
   await main.kill();
-  await Promise.all(all.map((each) => each.replaceDisk()));
-  await kubernetes.restartOperator();
-  if (site.mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
-  await Promise.all(all.map((each) => each.start()));
-  const plan = await untilPlanned(site, main);
-  await kubernetes.command('rescue', '--yes');
-  const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
-  const isLeftAlone = rescue.unusedRemoteLsn !== undefined && parseLsn(rescue.lsn)! <= parseLsn(plan.pageserverLsn)!;
-  site.check(isLeftAlone, `the result is ${JSON.stringify(rescue)}`);
+  await Promise.all(IDS.map((id) => site.safekeeper(id).replaceDisk()));
+  await site.kubernetes!.restartOperator();
+  await rescueWithoutRemoteWal(site);
 }
 
 /** The survivor has forgotten its last commit position, so the pageserver cannot read the end of its WAL without the rescue. */
@@ -215,6 +241,7 @@ async function forgetFirstRescue(site: Site): Promise<void> {
 }
 
 const FOREIGN_SEGMENT = { isRescue: true, needsOperator: true, play: leaveForeignSegment };
+const SEGMENT_AFTER_FORK = { isRescue: true, needsOperator: true, play: leaveSegmentAfterFork };
 
 export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
   'rescue: remote storage has a segment of a history that no operator has seen': FOREIGN_SEGMENT,
@@ -222,6 +249,13 @@ export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
     ...FOREIGN_SEGMENT,
     mode: 'Operator',
   },
+
+  "rescue: remote storage continues the pageserver's WAL, but not the operator's fingerprint": SEGMENT_AFTER_FORK,
+  "rescue: remote storage continues the pageserver's WAL, but not the operator's fingerprint, without restore containers":
+    {
+      ...SEGMENT_AFTER_FORK,
+      mode: 'Operator',
+    },
 
   'rescue: the survivor is ahead of the pageserver, and remote storage is ahead of both': {
     isRescue: true,

@@ -1,6 +1,8 @@
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { fingerprintOf } from '../../src/domain/fingerprint.ts';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
 import { type Lsn, lsn, SEGMENT_BYTES } from '../../src/domain/lsn.ts';
 import { INVALID_GENERATION } from '../../src/domain/membership.ts';
@@ -130,6 +132,28 @@ test("WAL is taken only if it has the pageserver's last commit, also from an ear
   expect(await taken({ ...same, lsn: end(1) })).toBeUndefined();
   // Where the timeline has begun again, WAL may have no commit before its start, but not another one.
   expect([await taken({ ...other, lsn: START }), await taken(other, { startLsn: SEED.lsn })]).toEqual([50, undefined]);
+});
+
+test('WAL is not taken if it has other bytes where the operator has seen later commits', async () => {
+  const seen = (from: number, until: number, salt = '') => {
+    const hash = createHash('sha256').update(WAL.subarray(Number(end(from) - ONE), Number(end(until) - ONE)));
+    return { fingerprint: fingerprintOf({ fromLsn: end(from), lsn: end(until) }, hash.update(salt).digest('hex'), 0) };
+  };
+  upload(1, 5, 20);
+  expect([await taken({}, seen(8, 12)), await taken({}, seen(8, 12, 'other'))]).toEqual([20, undefined]);
+  // Neither a fingerprint that the pageserver has passed counts, nor one that the WAL does not reach.
+  expect([await taken({}, seen(1, 5, 'other')), await taken({}, seen(15, 21, 'other'))]).toEqual([20, 20]);
+  uploadWhole();
+  upload(2, 5, 50);
+  expect([await taken({}, seen(8, 12)), await taken({}, seen(8, 12, 'other'))]).toEqual([50, undefined]);
+  expect([await taken({}, seen(30, 40)), await taken({}, seen(30, 40, 'other'))]).toEqual([50, 32]);
+});
+
+test("damage at the operator's fingerprint does not cost the WAL before it", async () => {
+  const digest = createHash('sha256').update(WAL.subarray(Number(end(10) - ONE), Number(end(18) - ONE)));
+  upload(1, 5, 30, 30, 15);
+  const fingerprint = fingerprintOf({ fromLsn: end(10), lsn: end(18) }, digest.digest('hex'), 0);
+  expect(await taken({}, { fingerprint })).toBe(14);
 });
 
 test('WAL that has only zeros before the seed is taken without a stored start, but not WAL with a hole before it', async () => {

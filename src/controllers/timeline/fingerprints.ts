@@ -1,6 +1,7 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { DIGEST_HEX_DIGITS, type Fingerprint, type WalWindow } from '../../domain/fingerprint.ts';
+import { hashOf } from '../../safekeeper/http-api/wal-digest.ts';
+import { type Fingerprint, fingerprintOf, type WalWindow } from '../../domain/fingerprint.ts';
 import { hasWindow, type Holder, type Remembered, windowsToRead } from '../../domain/history/windows.ts';
 import { type Answer, answersOf, type Observation } from '../../domain/observation.ts';
 import { recall } from '../../domain/replicas/timeline-facts.ts';
@@ -86,10 +87,7 @@ async function readFingerprints(
       if (signal.aborted || keeps(status, fromLsn)) throw error;
     });
     if (answer?.kind !== 'Read') return [];
-    if (!/^[0-9a-f]{64}$/.test(answer.sha256))
-      throw new Failure('UnexpectedAnswer', 'the digest is not a SHA-256 hash');
-    const digest = BigInt(`0x${answer.sha256.slice(0, DIGEST_HEX_DIGITS)}`);
-    return [{ fromLsn, lsn, digest, readAtMs: clock.wallTimeMs() }];
+    return [fingerprintOf({ fromLsn, lsn }, hashOf(answer), clock.wallTimeMs())];
   };
   return (await Promise.all(readable.map(read))).flat();
 }

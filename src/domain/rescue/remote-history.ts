@@ -1,3 +1,4 @@
+import type { Fingerprint } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Baseline } from '../history/baseline.ts';
 import type { Replica } from '../replicas/replica-state.ts';
@@ -44,6 +45,22 @@ export function isRemoteWalForeign(
   position: Lsn,
 ): boolean {
   return replacedBytes > 0n || mayStorageDiffer(baseline) || hasFilledSegment(replicas, foreignTerm, position);
+}
+
+/**
+ * The stored fingerprint that the remote WAL from `startLsn` to `endLsn` has to match; undefined if there is none. Only a fingerprint that
+ * ends after the pageserver's `position` counts. Say that the volumes were rolled back to 0/300 unnoticed, and that the operator has since
+ * seen a new history up to 0/400. Remote storage still has the old history. If the pageserver is at 0/200, its last commit is in both
+ * histories. Only the fingerprint at 0/400 then shows that the remote WAL would take the place of commits that the operator has seen.
+ */
+export function fingerprintToMatch(
+  baseline: Baseline | undefined,
+  position: Lsn,
+  { startLsn, endLsn }: { readonly startLsn: Lsn; readonly endLsn: Lsn },
+): Fingerprint | undefined {
+  const known = baseline?.fingerprint;
+  const isCovered = known !== undefined && known.lsn > position && known.fromLsn >= startLsn && known.lsn <= endLsn;
+  return isCovered ? known : undefined;
 }
 
 interface Leaving {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { Failure } from '../../base/failure.ts';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
@@ -48,6 +49,12 @@ export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 404 && message === undefined) return { kind: 'NotOffered' };
   if (response.status !== 500 || !UNREADABLE.test(message ?? '')) return undefined;
   return STORAGE_FAILS.test(message ?? '') ? { kind: 'Unreadable', isStorageFailing: true } : { kind: 'Unreadable' };
+}
+
+/** The digest in hexadecimal. Throws a Failure `UnexpectedAnswer` if the safekeeper has sent something else. */
+export function hashOf({ sha256 }: Extract<WalDigest, { kind: 'Read' }>): string {
+  if (!/^[0-9a-f]{64}$/.test(sha256)) throw new Failure('UnexpectedAnswer', 'the digest is not a SHA-256 hash');
+  return sha256;
 }
 
 /** The content of a range of one byte. The HTTP API has no other way to read WAL that is only in remote storage. */

@@ -4,7 +4,8 @@ import { allOf, type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Neon } from './neon.ts';
 import { adopt, type Process, type Replica, type Safekeeper, seedReplica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
-import { digestOfByte, fingerprintOf } from './wal-bytes.ts';
+import { digestOfByte, fingerprintOf, sha256 } from './wal-bytes.ts';
+import { readWal } from './segment-bytes.ts';
 import { acceptPush } from './wal-push.ts';
 import {
   bytesAt,
@@ -18,6 +19,7 @@ import {
   refusal,
   SEGMENT_BYTES,
   statusJson,
+  positionAt,
 } from './wire.ts';
 
 const TIMELINE_PATH = /^\/v1\/tenant\/\w+\/timeline\/(\w+)(?:\/(\w+))?$/;
@@ -259,5 +261,12 @@ function digestOf(neon: Neon, timeline: Timeline, replica: Replica, { query, isF
     bytesAt(parsePosition(new URLSearchParams(query).get(name)!)),
   );
   if (until === from + 1) return digestOfByte(neon, timeline, replica, from) ?? 'a'.repeat(64);
-  return isFingerprint ? fingerprintOf(neon, replica, until) : 'a'.repeat(64);
+  return isFingerprint ? digestOfWindow(neon, timeline, replica, from, until) : 'a'.repeat(64);
+}
+
+/** A replica without WAL of its own reads remote storage. Only where `restore` hashes the bucket is the digest that of the real bytes. */
+function digestOfWindow(neon: Neon, timeline: Timeline, replica: Replica, from: number, until: number): string {
+  const log = until <= bytesAt(replica.log.end) ? replica.log : timeline.remoteFrom(positionAt(until));
+  if (neon.bucket === undefined || neon.pageserver === undefined) return fingerprintOf(neon, log, until);
+  return sha256(readWal(neon.pageserver, log, from, until - from));
 }

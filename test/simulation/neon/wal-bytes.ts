@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { authorAt } from './log.ts';
+import { authorAt, type Log } from './log.ts';
 import type { Neon } from './neon.ts';
 import type { Pageserver } from './pageserver.ts';
 import type { Replica } from './safekeeper.ts';
@@ -21,10 +21,10 @@ export function numberOf(neon: Neon, author: object | undefined): number {
   return numbers.get(author)!;
 }
 
-const sha256 = (data: string | Uint8Array) => createHash('sha256').update(data).digest('hex');
+export const sha256 = (data: string | Uint8Array) => createHash('sha256').update(data).digest('hex');
 
 /** The digest of a window that ends at `until`. */
-export function fingerprintOf(neon: Neon, { log }: Replica, until: number): string {
+export function fingerprintOf(neon: Neon, log: Log, until: number): string {
   return sha256(`${until} ${numberOf(neon, authorAt(log, positionAt(until)))}`);
 }
 

@@ -11,7 +11,7 @@ import { walPageMagic } from '../../../safekeeper/wal/wal-page.ts';
 import { isForced } from '../../access/pageservers/forced-timeout.ts';
 import type { Observed } from '../steps.ts';
 import { hearsCompute } from './listen.ts';
-import { compareRemoteWal } from './remote-commit.ts';
+import { compareRemoteWal, contradictsBaseline } from './remote-commit.ts';
 
 /** The steps that change a safekeeper or a pageserver. */
 export type Change = Exclude<
@@ -120,8 +120,8 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
 }
 
 /**
- * Reads the WAL in remote storage through a new, empty replica (a seed), and compares that WAL with the pageserver's. The seed's start LSN
- * is lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
+ * Reads the WAL in remote storage through a new, empty replica (a seed), and compares that WAL with the pageserver's and with the baseline.
+ * The seed's start LSN is lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
  */
 async function compareThroughSeed(
   observed: Observed,
@@ -131,6 +131,7 @@ async function compareThroughSeed(
   const wal = { id, startLsn: LOWERED_START_LSN, endLsn: remoteLsn, segmentBytes: SEGMENT_BYTES };
   await clientIn(observed, id).setStart(observed.timeline, LOWERED_START_LSN, signal);
   try {
+    if (await contradictsBaseline(observed, wal, lsn, signal)) return 'No';
     return await compareRemoteWal(observed, wal, lsn, signal);
   } finally {
     await clientIn(observed, id).setStart(observed.timeline, lsn, signal);

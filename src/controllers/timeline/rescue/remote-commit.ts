@@ -1,12 +1,13 @@
 import { startDeadline } from '../../../base/deadline.ts';
 import { Failure } from '../../../base/failure.ts';
 import { limits } from '../../../base/limits.ts';
-import type { Continuity } from '../../../domain/fingerprint.ts';
+import { type Continuity, continuityOf, fingerprintOf } from '../../../domain/fingerprint.ts';
 import { isAtStart } from '../../../domain/history/history.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { type Lsn, lsn } from '../../../domain/lsn.ts';
 import type { PageserverCommit } from '../../../domain/rescue/pageserver.ts';
-import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
+import { fingerprintToMatch } from '../../../domain/rescue/remote-history.ts';
+import { byteOfDigest, hashOf } from '../../../safekeeper/http-api/wal-digest.ts';
 import { readRecordLength } from '../../../safekeeper/wal/cut-record.ts';
 import { hasNothingBefore, type SparseWal } from '../../../safekeeper/wal/last-commit.ts';
 import { judgeLink } from '../../../safekeeper/wal/record-boundary.ts';
@@ -87,4 +88,25 @@ export async function compareRemoteWal(
   if ((await readRecordLength(readByte, position, range.segmentBytes)) === 0) return 'No';
   const link = await judgeLink(readByte, position, range.segmentBytes);
   return link === undefined ? 'Unknown' : link === 'Impossible' ? 'No' : 'Yes';
+}
+
+/**
+ * Whether the WAL in remote storage has other bytes at the timeline's stored fingerprint. The replica that reads that WAL must be a seed,
+ * because a safekeeper prefers its own files to remote storage. Throws a Failure if remote storage cannot be read now.
+ */
+export async function contradictsBaseline(
+  { cluster, timeline, record }: Asking,
+  { id, ...range }: Pick<SparseWal, 'startLsn' | 'endLsn'> & { readonly id: SafekeeperId },
+  position: Lsn,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const known = fingerprintToMatch(record.positions.baseline, position, range);
+  if (known === undefined) return false;
+  const window = { from: known.fromLsn, until: known.lsn };
+  const digest = await cluster.safekeepers
+    .get(id)
+    ?.client.walDigest(timeline, window, limits.fingerprintTimeoutMs, signal);
+  if (digest === undefined || (digest.kind === 'Unreadable' && digest.isStorageFailing === true))
+    throw new Failure('UnexpectedAnswer', `safekeeper ${id} cannot read remote storage`);
+  return digest.kind === 'Read' && continuityOf(known, [fingerprintOf(known, hashOf(digest), 0)]) === 'No';
 }
