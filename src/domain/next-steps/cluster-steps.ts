@@ -68,7 +68,12 @@ interface Causes {
    * Some rescues are blocked. Used in the cluster's own message, which does not repeat the advice of single timelines.
    */
   RescuesBlocked: object;
-  RestoreWaits: { readonly ids: readonly number[]; readonly pod: string | undefined };
+  /** `mayAwaitComputes`: `spec.recovery.fencing` is `Never`, and every timeline has a quorum, so that its compute may be stopped. */
+  RestoreWaits: {
+    readonly ids: readonly number[];
+    readonly pod: string | undefined;
+    readonly mayAwaitComputes?: boolean;
+  };
   /** All safekeepers are empty, and the operator does not know which timelines they had. */
   AllDisksEmpty: object;
   TimelinesMissing: { readonly count: number };
@@ -115,6 +120,13 @@ export interface NextSteps<About> {
 }
 
 type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
+
+/** Changing the setting would not help a `restore` that already runs, because it has got the setting as an argument. */
+const STOP_COMPUTES: Advice = {
+  text:
+    'spec.recovery.fencing is Never, so restore copies no timeline while its compute is connected. If the log names that reason, ' +
+    'stop the computes of all timelines that lack a replica, until the safekeeper has started',
+};
 
 function quote({ text, command, alternative }: Quote): Quoting<Way>[] {
   return [{ text, command }, ...(alternative === undefined ? [] : [alternative])];
@@ -210,11 +222,12 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
   RescuesBlocked: () => [
     { text: 'Some rescues are blocked, and', action: { kind: 'Status' }, rest: ' says what blocks them' },
   ],
-  RestoreWaits: ({ ids, pod }) => [
+  RestoreWaits: ({ ids, pod, mayAwaitComputes }) => [
     {
       text: `The log of restore says what ${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for`,
       action: pod === undefined ? undefined : { kind: 'Logs', pod, container: 'restore' },
     },
+    ...(mayAwaitComputes === true ? [STOP_COMPUTES] : []),
   ],
   AllDisksEmpty: () => [
     {

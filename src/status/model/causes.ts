@@ -26,6 +26,7 @@ import { readFix } from './commands.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { absentIds, lateRestoreIds, startingIds } from './new-pods.ts';
+import { isUnavailable } from './severity.ts';
 import { needsNewList } from './timeline.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -132,8 +133,10 @@ function consents({ cluster, groups }: ClusterFacts, { nowMs }: ViewContext): Fo
 function starts({ cluster }: ClusterFacts, { nowMs }: ViewContext): Found[] {
   const ids = lateRestoreIds(cluster, nowMs);
   const isOnTime = startingIds(cluster, nowMs).length > 0 || waitingIds(cluster).length > ids.length;
+  const hasQuorums = findCondition(cluster.status?.conditions, 'QuorumIntact')?.status === 'True';
+  const mayAwaitComputes = cluster.spec.recovery?.fencing === 'Never' && hasQuorums && !isUnavailable(cluster);
   return [
-    ...when(ids.length > 0, { kind: 'RestoreWaits', ids, pod: podsOf(cluster, ids)[0] }),
+    ...when(ids.length > 0, { kind: 'RestoreWaits', ids, pod: podsOf(cluster, ids)[0], mayAwaitComputes }),
     ...when(isOnTime, { kind: 'PodsStart' }),
   ];
 }

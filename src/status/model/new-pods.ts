@@ -1,3 +1,4 @@
+import type { Healing } from '../../api/cluster-status.ts';
 import { annotations } from '../../api/names.ts';
 import { ordersIn, parseNewDisk } from '../../api/outages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
@@ -33,11 +34,19 @@ export function absentIds(cluster: SafekeeperCluster, nowMs: number): number[] {
 export function lateRestoreIds(cluster: SafekeeperCluster, nowMs: number): number[] {
   const { healing, internal } = cluster.status ?? {};
   const patienceMs = isUnavailable(cluster) ? URGENT_START_MS : START_MS;
-  // An estimated end is no reason to wait while commits have stopped. `restore` containers that wait for each other try their timelines
-  // again and again, which looks like progress.
-  const endMs = healing?.by === 'Restore' && !isUnavailable(cluster) ? Date.parse(healing.expectedEndAt ?? '') : NaN;
-  if (nowMs < endMs + patienceMs) return [];
+  // Progress is no reason to wait while commits have stopped. `restore` containers that wait for each other try their timelines again and
+  // again, which looks like progress.
+  if (healing?.by === 'Restore' && !isUnavailable(cluster) && nowMs < nextCopyDueMs(healing) + patienceMs) return [];
   const hasJustBegun = (id: number) =>
     internal?.starts?.some((each) => each.safekeeper === id && Math.abs(nowMs - Date.parse(each.since)) < patienceMs);
   return waitingIds(cluster).filter((id) => hasJustBegun(id) !== true);
+}
+
+/**
+ * When one more timeline should be restored, at the rate so far; NaN without a rate. Waiting for the estimated end of all copies would not
+ * do: if `restore` hangs after the first of a thousand timelines, that end can be days away.
+ */
+function nextCopyDueMs({ startedAt, expectedEndAt = '', restored, remaining }: Healing): number {
+  const startMs = Date.parse(startedAt);
+  return startMs + ((Date.parse(expectedEndAt) - startMs) * (restored + 1)) / (restored + remaining);
 }

@@ -376,6 +376,16 @@ test('a refill by restore needs nobody until it is late', () => {
   );
   expect(ask('todo', endingAt('2026-01-01T12:00:40Z'))).toBe('green Nothing:');
   expect(ask('todo', endingAt('2026-01-01T11:57:00Z'))).toContain('kubectl logs sk-2 -c restore');
+  // The first of 1,000 timelines took five minutes, and the second has not come in the ten minutes since.
+  const stuck = {
+    startedAt: '2026-01-01T11:45:00Z',
+    restored: 1,
+    remaining: 999,
+    expectedEndAt: '2026-01-04T23:05:00Z',
+  };
+  expect(ask('todo', withStatus(healthy(8), { safekeepers, healing: { ...progress, ...stuck } }))).toContain(
+    'kubectl logs sk-2 -c restore',
+  );
 });
 
 test('no safekeeper may stop while the pods allow no eviction', () => {
