@@ -34,6 +34,7 @@ async function read(answer, bytes: readonly string[], options = {}) {
       requests.push('digest');
       if (own === 'LostFile' && until - from < 100n)
         return { kind: 'Read', sha256: sha256('\0'.repeat(Number(until) - Number(from))) };
+      if (own === 'LostFileAndStops' && until - from < 100n) throw new Failure('Unreachable', 'connection refused');
       if (own === 'Timeout') throw new Failure('DeadlineExceeded', 'it took too long');
       return own === 'Unreadable' ? { kind: own } : { kind: 'Read', sha256: sha256(own) };
     },
@@ -90,6 +91,13 @@ test.each([
 ])('a lost WAL file is no second history, but other bytes are, if %s', async (_what, options) => {
   expect((await read(upTo(NEW_END), ['LostFile', 'first', 'first'], options)).hasConflict).toBe(false);
   expect((await read(upTo(NEW_END), ['second', 'first', 'first'], options)).hasConflict).toBe(true);
+});
+
+test('a hollow replica whose safekeeper stops before its other bytes are explained is no second history', async () => {
+  expect(await read(upTo(NEW_END), ['LostFileAndStops', 'first', 'first'], { hollow: [1n] })).toMatchObject({
+    kinds: ['Unknown', 'Extension', 'Extension'],
+    hasConflict: false,
+  });
 });
 
 test('damage on one replica is no second history while the newest WAL has not reached the third', async () => {

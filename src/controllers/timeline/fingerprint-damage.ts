@@ -1,4 +1,3 @@
-import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import type { Fingerprint, WalWindow } from '../../domain/fingerprint.ts';
 import { PAGE_HEADER_BYTES_MAX } from '../../domain/history/history.ts';
@@ -22,6 +21,9 @@ const FILE_START_BYTES = PAGE_HEADER_BYTES_MAX + 8n;
 /**
  * The fingerprints of this replica that differ from the expected ones only because the replica's WAL is damaged. Such a difference does not
  * mean that the replica has another history. The damage itself is reported by the periodic comparison in scrub.ts.
+ *
+ * Throws a Failure if the safekeeper stops responding before the difference is explained. That is likely for a damaged replica, because the
+ * operator restarts its pod.
  */
 export async function findDamaged(
   context: ReconcileContext,
@@ -66,11 +68,7 @@ async function hasZeroedFile(
     const from = maxLsn(segmentStart(segment, size), startLsn);
     const range = { from, until: lsn(from + FILE_START_BYTES) };
     if (range.until > window.lsn) continue;
-    const answer = await client
-      ?.walDigest(timeline, range, limits.fingerprintTimeoutMs, signal)
-      .catch((error: unknown) => {
-        if (signal.aborted || !(error instanceof Failure)) throw error;
-      });
+    const answer = await client?.walDigest(timeline, range, limits.fingerprintTimeoutMs, signal);
     if (answer !== undefined && isOfZeros(answer, range)) return true;
   }
   return false;

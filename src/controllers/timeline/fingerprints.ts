@@ -32,23 +32,26 @@ export async function withFingerprints(
   if (windows.length === 0) return observation;
 
   const answers = new Map<Holder['id'], Answer>();
+  const markSilent = ({ id }: Holder, error: unknown): undefined => {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+    answers.set(id, {
+      kind: 'Unknown',
+      problem: `the request for a digest of its WAL failed: ${describeError(error)}`,
+    });
+  };
   const read = async (holder: Holder): Promise<Holder[]> => {
-    try {
-      const fingerprints = await readFingerprints(context, known, holder, windows, signal);
-      return [{ ...holder, status: { ...holder.status, fingerprints } }];
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof Failure)) throw error;
-      answers.set(holder.id, {
-        kind: 'Unknown',
-        problem: `the request for a digest of its WAL failed: ${describeError(error)}`,
-      });
-      return [];
-    }
+    const fingerprints = await readFingerprints(context, known, holder, windows, signal).catch((error: unknown) =>
+      markSilent(holder, error),
+    );
+    return fingerprints === undefined ? [] : [{ ...holder, status: { ...holder.status, fingerprints } }];
   };
   const all = (await Promise.all(holders.map(read))).flat();
   for (const holder of all) {
-    const damaged = await findDamaged(context, known, holder, all, signal);
+    const damaged = await findDamaged(context, known, holder, all, signal).catch((error: unknown) =>
+      markSilent(holder, error),
+    );
+    if (damaged === undefined) continue;
     const fingerprints = (holder.status.fingerprints ?? []).filter((each) => !damaged.includes(each));
     answers.set(holder.id, { kind: 'Status', status: { ...holder.status, fingerprints } });
   }
