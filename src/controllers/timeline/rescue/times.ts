@@ -34,7 +34,7 @@ export async function findTimes(
   const times = {
     lastKept: format(kept?.lastCommitMs),
     lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
-    pageserverStarted: kept === undefined ? undefined : startOf(pageserver),
+    pageserverStarted: format(kept?.startedMs),
   };
   if (lostBytesOf(plan) === 0n || baseline === undefined) return times;
   if (losesLastCommits(plan)) {
@@ -51,11 +51,6 @@ export async function findTimes(
     lostAfter: format(shared?.lastCommitMs),
     lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
   };
-}
-
-/** The start of the process that has reported the plan's position, even if the pageserver has restarted since. */
-function startOf(pageserver: RescueInput['pageserver']): string | undefined {
-  return pageserver.kind === 'Position' ? format(pageserver.startedMs) : undefined;
 }
 
 /** Whether the lost commits are those after the plan's LSN, rather than earlier ones that other WAL has replaced. */
