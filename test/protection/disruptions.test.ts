@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Repair, RepairBackoff } from '../../src/api/protection.ts';
 import { type BudgetPlan, planBudget } from '../../src/protection/disruptions/budget-plan.ts';
+import { marksFor } from '../../src/protection/disruptions/marks.ts';
 import { objectionTo } from '../../src/protection/disruptions/may-go.ts';
 import { planAdoption } from '../../src/protection/disruptions/adoption-plan.ts';
 import { crashingIds, planRepair as planWith } from '../../src/protection/disruptions/repair-plan.ts';
@@ -86,6 +87,14 @@ describe('the budget', () => {
     const four = [first, second, third, pod(4, { labels })];
     expect(plan(four, viewOf(four))).toEqual({ ...open, minAvailable: 3 });
     expect(plan([first, second, third], viewOf(four))).toEqual(open);
+  });
+
+  test('stays open while an empty safekeeper is down, but only if its pod loses the label', () => {
+    const spare = pod(4, { labels, status: { conditions: [] } });
+    const view = viewOf([first, second, third, spare]);
+    expect(plan([...view.pods], view)).toEqual(open);
+    expect(marksFor(view, spare, undefined).labels).toMatchObject({ 'safekeeper.dev/verified': null });
+    expect(planBudget(view, false)).toMatchObject({ spec: { minAvailable: 3 } });
   });
 
   test('selects the discovered pods without the permission to label', () => {

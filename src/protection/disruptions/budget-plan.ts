@@ -1,6 +1,6 @@
 import type { PodSelector } from '../../api/pod-selection.ts';
 import { podMarks } from '../../api/protection.ts';
-import { type ClusterView, idOf, isVerified, neededIds, wasVerified } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isUnreadySpare, isVerified, neededIds, wasVerified } from '../pods/cluster-view.ts';
 import { isReady, isTerminating } from '../pods/pod.ts';
 import { objectionToAny } from './may-go.ts';
 
@@ -34,7 +34,9 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
-  return { heldBy, spec: { minAvailable: Math.max(1, good.length) - 1, selector: { ...selector, matchLabels } } };
+  // Leave out an unready spare only if the caller removes its label. With the label, its return would allow a second eviction.
+  const counted = mayLabel ? good.filter((pod) => !isUnreadySpare(view, pod)) : good;
+  return { heldBy, spec: { minAvailable: Math.max(1, counted.length) - 1, selector: { ...selector, matchLabels } } };
 }
 
 /** Why the operator's own budget would refuse an eviction. */

@@ -2,7 +2,7 @@ import { podMarks } from '../../api/protection.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { ObjectName } from '../../kube/object.ts';
-import { type ClusterView, isLabelled, isVerified, wasVerified } from '../pods/cluster-view.ts';
+import { type ClusterView, isLabelled, isUnreadySpare, isVerified, wasVerified } from '../pods/cluster-view.ts';
 import { readsRoster } from '../pods/layout.ts';
 import { type Pod, PODS, restartsOf } from '../pods/pod.ts';
 import { rosterFor } from '../pods/roster.ts';
@@ -15,7 +15,7 @@ export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<st
 /**
  * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. The pod
  * keeps the label until the safekeeper's process ends. If a replica goes bad in the meantime, the label stays, and the operator blocks
- * evictions by changing the PodDisruptionBudget instead.
+ * evictions by changing the PodDisruptionBudget instead. A pod that no timeline needs also loses the label while it is not ready.
  */
 export function marksFor(
   view: ClusterView,
@@ -26,7 +26,8 @@ export function marksFor(
   const { source } = view.spec;
   if (source.kind !== 'pods') return { labels: {}, annotations: {} };
   const isGuarded = needsGuard(view, pod, rolloutState);
-  const isProven = wasVerified(view, pod) || (isVerified(view, pod) && (source.disruptionBudget || isGuarded));
+  const wasSeenWhole = wasVerified(view, pod) || (isVerified(view, pod) && (source.disruptionBudget || isGuarded));
+  const isProven = wasSeenWhole && !isUnreadySpare(view, pod);
   const isOurs = isProven || isLabelled(view, pod, 'verified');
   return {
     labels: {

@@ -7,7 +7,7 @@ import { remembered } from '../../base/remembered.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
-import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
+import { isReady, isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 
 /** A cluster's spec, status and pods. All decisions about the pods are based on these facts. */
 export interface ClusterView {
@@ -88,6 +88,15 @@ export function isVerified(view: ClusterView, pod: Pod): boolean {
 export function wasVerified(view: ClusterView, pod: Pod): boolean {
   const restarts = Number(pod.metadata.annotations?.[podMarks.verifiedAfter] ?? 0);
   return isLabelled(view, pod, 'verified') && restarts === restartsOf(pod);
+}
+
+/**
+ * Whether the pod is not ready, and no timeline depends on its safekeeper. Such a pod must not count toward the PodDisruptionBudget, or it
+ * would block all evictions although the cluster can spare a safekeeper.
+ */
+export function isUnreadySpare(view: ClusterView, pod: Pod): boolean {
+  const id = idOf(view, pod);
+  return id !== undefined && !isReady(pod) && !neededIds(view).includes(id);
 }
 
 export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | 'guarded'): boolean {
