@@ -17,6 +17,14 @@ export type ShardDoubt =
   | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 /**
+ * Whether the shards are at different positions, and the operator has never seen them agree. Only the first shard reports commits, so no
+ * comparison can show which history the other shards have.
+ */
+export function areShardsUnproven({ lowestLsn, highestLsn }: Ingested, baseline: Baseline | undefined): boolean {
+  return lowestLsn < highestLsn && baseline?.shardsAgreeLsn === undefined;
+}
+
+/**
  * Advances `shardsAgreeLsn` to the LSN that all shards have uploaded. Pass `ingested` only while the timeline has all its replicas, because
  * only then can the uploads be taken to have the baseline's history. If the baseline's history has replaced an earlier one, a shard may
  * still have the earlier history. So the uploads count only once they are past the end of that history (`replacedEndLsn`).

@@ -160,7 +160,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   ShardsDiffer: (cause) =>
     goOnInBranch(
-      "The tenant's shards have read this timeline up to different positions, and no WAL is left to bring them to the same position.",
+      "The tenant's shards have read this timeline up to different positions, and no usable WAL is left to bring them to the same position.",
       cause,
     ),
   HistoriesJoined: (cause) =>

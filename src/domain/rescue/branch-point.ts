@@ -1,5 +1,5 @@
 import type { Ingested } from '../history/ingested.ts';
-import type { ShardDoubt } from '../history/shards.ts';
+import { areShardsUnproven, type ShardDoubt } from '../history/shards.ts';
 import type { TenantTimelineId, TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { unprovenForkOf } from '../replicas/conflict.ts';
@@ -46,7 +46,7 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
   const { baseline } = known;
   if (ingested.lowestLsn === ingested.highestLsn) return undefined;
   const [lsn, laterLsn] = [branchPointOf(ingested, known, rescue), branchPointOf(ingested, { baseline }, rescue)];
-  if (baseline?.shardsAgreeLsn === undefined) return { kind: 'Unproven', laterLsn };
+  if (areShardsUnproven(ingested, baseline)) return { kind: 'Unproven', laterLsn };
   return lsn < laterLsn ? { kind: 'Earlier', lsn, laterLsn } : undefined;
 }
 

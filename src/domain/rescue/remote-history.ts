@@ -1,8 +1,10 @@
 import type { Fingerprint } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Baseline } from '../history/baseline.ts';
+import { areShardsUnproven } from '../history/shards.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
+import type { PageserverAnswer } from './pageserver.ts';
 
 // Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in docs/internals/rescue.md).
 // Comparing that WAL with the pageserver's would not be enough, because the two histories may diverge only after the pageserver's position.
@@ -28,22 +30,27 @@ export function hasFilledSegment(
   );
 }
 
+interface Evidence {
+  readonly baseline?: Baseline | undefined;
+  readonly replicas: readonly Pick<Replica, 'status'>[];
+  readonly pageserver: PageserverAnswer;
+}
+
 /**
  * Whether the WAL in remote storage may belong to a different history than the pageserver's WAL, which ends at `position`. The file name of
- * a whole segment has no term, so the name does not show which history the segment belongs to. Another history is therefore assumed in two
- * cases:
+ * a whole segment has no term, so the name does not show which history the segment belongs to. Another history is therefore assumed in
+ * three cases:
  * - Known WAL was replaced or given up.
  * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
  *   has overwritten the original in remote storage.
+ * - A shard may have another history than the first shard, which is the only one that remote WAL can be compared with.
  */
 export function isRemoteWalForeign(
-  {
-    baseline,
-    replicas,
-  }: { readonly baseline?: Baseline | undefined; readonly replicas: readonly Pick<Replica, 'status'>[] },
+  { baseline, replicas, pageserver }: Evidence,
   { replacedBytes, foreignTerm }: { readonly replacedBytes: bigint; readonly foreignTerm: Term | undefined },
   position: Lsn,
 ): boolean {
+  if (pageserver.kind === 'Position' && areShardsUnproven(pageserver, baseline)) return true;
   return replacedBytes > 0n || mayStorageDiffer(baseline) || hasFilledSegment(replicas, foreignTerm, position);
 }
 
