@@ -36,10 +36,10 @@ function baselineOfSurvivor(
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
   // Estimate how much of the survivor's WAL is committed, and err on the high side. If the estimate is too low, replicas that lack the last
   // commits count as intact, and get no copy. If it is too high, at worst a lagging replica is replaced needlessly. The survivor's own
-  // commit position may be too low after a restart. So also use the baseline's end and the rescue's `committedLsn`, even if that LSN is
-  // from a history that a compute has replaced.
+  // commit position may be too low after a restart. So also use the baseline's end, the rescue's `committedLsn`, and the end of a
+  // history that was replaced: a survivor from an old disk may have that history.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
-  const recordedLsn = minLsn(soundEnd(baseline, status), knownLsn);
+  const recordedLsn = minLsn(soundEnd(baseline, status), maxLsn(knownLsn, baseline?.replacedEndLsn ?? INVALID_LSN));
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
   const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
   const lagging = rescue.absent.length === 0 ? replicas.filter(isWitness) : [];
