@@ -168,11 +168,13 @@ function judgeFaults(
 /**
  * Why the storm brake is on. Undefined if the brake is off, or if the brake is on but holds up no timeline. The brake stops neither a
  * rescue nor the restart that replaces a seal. So the result is undefined if at least one timeline is being healed in one of those two
- * ways, and all other degraded timelines only wait for an unreachable safekeeper (such as the one that a rescue restarts).
+ * ways, and all other degraded timelines are deleted, or only wait for an unreachable safekeeper (such as the one that a rescue
+ * restarts).
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
-  const lacking = troubles.filter((trouble) => passes(trouble) || trouble.ready !== 'ReplicaUnreachable');
+  const live = troubles.filter(({ ready }) => ready !== 'TimelineDeleted');
+  const lacking = live.filter((trouble) => passes(trouble) || trouble.ready !== 'ReplicaUnreachable');
   return lacking.length > 0 && lacking.every(passes) ? undefined : brake;
 }
 
