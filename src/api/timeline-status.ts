@@ -193,13 +193,15 @@ const proposalSchema = z.object({
     .max(bounds.proposalIdLengthMax)
     .describe(
       'The value to put into the annotation safekeeper.dev/approve or safekeeper.dev/force-donor. It is valid only for ' +
-        'this donor and recipient, and for the current members, generation and replica states.',
+        'this recipient, and for the current members, generation and replica states. If forced is true, it is also valid only for this donor.',
     ),
   forced: flag().describe(
     'Whether the recovery may lose WAL. If false, the annotation safekeeper.dev/approve starts it. If true, only the ' +
       'annotation safekeeper.dev/force-donor does.',
   ),
-  donor: safekeeperId().describe('The safekeeper to copy from.'),
+  donor: safekeeperId().describe(
+    'The safekeeper to copy from. Unless forced is true, the most advanced one is chosen again when the copy starts.',
+  ),
   recipient: safekeeperId().describe('The safekeeper to restore.'),
   members: memberIds().describe('The members of the timeline.'),
   generation: decimal().describe('Generation of the membership configuration; 0 when there is none.'),

@@ -836,7 +836,8 @@ spec:
                   description: A recovery that waits for approval.
                   properties:
                     donor:
-                      description: The safekeeper to copy from.
+                      description: The safekeeper to copy from. Unless forced is true, the most advanced one is chosen again when the copy
+                        starts.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -852,7 +853,8 @@ spec:
                       type: string
                     id:
                       description: The value to put into the annotation safekeeper.dev/approve or safekeeper.dev/force-donor. It is valid only
-                        for this donor and recipient, and for the current members, generation and replica states.
+                        for this recipient, and for the current members, generation and replica states. If forced is
+                        true, it is also valid only for this donor.
                       maxLength: 64
                       type: string
                     interrupts:

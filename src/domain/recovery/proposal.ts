@@ -9,8 +9,12 @@ import type { Replica } from '../replicas/replica-state.ts';
 const ID_HEX_DIGITS = 12;
 
 /**
- * Describes a planned copy so that a person can approve it by its id. The id depends on the donor, the recipient, the members, the
- * generation and the replicas' states. It does not depend on LSNs, which change all the time.
+ * Describes a planned copy so that a person can approve it by its id. The id depends on the recipient, the members, the generation and
+ * the replicas' states. It does not depend on LSNs, which change all the time.
+ *
+ * The id depends on the donor only if the copy may lose WAL. Otherwise the id is made from the first witness, because the donor is
+ * chosen again after the fence anyway. While a compute writes, the most advanced witness changes all the time, and each change would make
+ * an approval lapse.
  */
 export function makeProposal(
   intent: RecoveryIntent,
@@ -25,18 +29,8 @@ export function makeProposal(
   const log = replicas.find(({ id }) => id === donor)?.status;
   const missing =
     reported.reduce(maxLsn, committedLsn) - (log === undefined ? planned.flushLsn : soundEnd(baseline, log));
-  const bound = [
-    forced ? 'force' : 'approve',
-    `recipient=${recipient}`,
-    `donor=${donor}`,
-    `generation=${generation}`,
-    `members=${members.sets.map((set) => set.join(',')).join('|')}`,
-    // `Unknown` counts as `Unreachable` here. Otherwise the id would change, and an approval would lapse, when a person stops a safekeeper
-    // that gives no usable response.
-    `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
-  ].join(' ');
   return {
-    id: createHash('sha256').update(bound).digest('hex').slice(0, ID_HEX_DIGITS),
+    id: idOf(intent, replicas, forced ? donor : (intent.witnesses[0] ?? donor)),
     recipient,
     donor,
     generation,
@@ -45,6 +39,32 @@ export function makeProposal(
     walLostBytes: forced && missing > 0n ? missing : 0n,
     interrupts: interruptedComputes(intent.fence, witnessesOf(replicas)),
   };
+}
+
+/**
+ * Whether the annotation's value approves this copy, which must be one that loses no WAL. Releases up to 0.3.0 made the id from the most
+ * advanced witness, so an id that was made from any witness is accepted.
+ */
+export function isApproval(value: string | undefined, intent: RecoveryIntent, replicas: readonly Replica[]): boolean {
+  return value !== undefined && intent.witnesses.some((donor) => idOf(intent, replicas, donor) === value);
+}
+
+function idOf(
+  { forced, recipient, members }: RecoveryIntent,
+  replicas: readonly Replica[],
+  donor: SafekeeperId,
+): string {
+  const bound = [
+    forced ? 'force' : 'approve',
+    `recipient=${recipient}`,
+    `donor=${donor}`,
+    `generation=${members.membership.generation}`,
+    `members=${members.sets.map((set) => set.join(',')).join('|')}`,
+    // `Unknown` counts as `Unreachable` here. Otherwise the id would change, and an approval would lapse, when a person stops a safekeeper
+    // that gives no usable response.
+    `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
+  ].join(' ');
+  return createHash('sha256').update(bound).digest('hex').slice(0, ID_HEX_DIGITS);
 }
 
 const SURVIVOR = 'survivor-';

@@ -39,7 +39,7 @@ export interface RecoveryIntent {
   readonly isUnfenced?: true;
 }
 
-/** A recovery that waits for a person's approval. Its id changes if any detail of the recovery changes, except for LSNs. */
+/** A recovery that waits for a person's approval. `makeProposal` says what its id depends on. */
 export interface Proposal {
   /** 12 hex digits. */
   readonly id: string;

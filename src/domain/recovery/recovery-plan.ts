@@ -28,7 +28,7 @@ import {
 } from '../members/membership-change.ts';
 import { askController, controllerObjection, planDisowned } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import { describeInterruption, isSurvivorDecision, makeProposal, survivorDecision } from './proposal.ts';
+import { describeInterruption, isApproval, isSurvivorDecision, makeProposal, survivorDecision } from './proposal.ts';
 import {
   planConflict,
   describeUnchecked,
@@ -232,8 +232,8 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
   const pull = (approvedBy: string | undefined): Plan =>
     interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy };
   if (input.policy.mode === 'Automatic') return pull(undefined);
+  if (isApproval(input.decisions.approved, intent, replicas)) return pull(input.decisions.approved);
   const proposal = makeProposal(intent, replicas, input);
-  if (input.decisions.approved === proposal.id) return pull(proposal.id);
   return {
     kind: 'Propose',
     proposal,

@@ -516,7 +516,10 @@ test('asks with Propose; only the exact id approves, and moving WAL does not cha
   expect(approve(proposed.proposal.id)).toMatchObject({ kind: 'Pull', approvedBy: proposed.proposal.id });
   expect(approve(`${proposed.proposal.id.slice(1)}0`)).toMatchObject({ kind: 'Propose' });
   const otherDonor = plan({ 1: OK, 2: present({ flushLsn: 5_000 }), 3: LOST }, { policy });
-  expect(otherDonor).not.toMatchObject({ proposal: { id: proposed.proposal.id } });
+  expect(otherDonor).toMatchObject({ proposal: { donor: 2n, id: proposed.proposal.id } });
+  expect(plan({ 1: OK, 2: LOST, 3: OK }, { policy })).not.toMatchObject({ proposal: { id: proposed.proposal.id } });
+  // Release 0.3.0 proposed this id when safekeeper 2 was the donor.
+  expect(approve('52fc5a7a25fc')).toMatchObject({ kind: 'Pull', approvedBy: '52fc5a7a25fc' });
 });
 
 test('waits for a silent member, without an alarm when the bound holds', () => {
